@@ -1,5 +1,12 @@
-import { listLookupSecrets, listMentionedLookupNames, listOrdinaryPillars, pickRecords, type Scope, withReferencedNames } from './scope-index.ts';
 import type { PillarRecord } from '@colonnade/contracts/records';
+import {
+  listLookupSecrets,
+  listMentionedLookupNames,
+  listOrdinaryPillars,
+  pickRecords,
+  type Scope,
+  withReferencedNames,
+} from './scope-index.ts';
 
 /** The records for one name in a merged pillar: the winner, and the records it overrode, nearest first. */
 export type MergedKey = { winner: PillarRecord; overrode: readonly PillarRecord[] };
@@ -22,9 +29,13 @@ export function mergeScopes(
 }
 
 /** Like `mergeScopes`, but leaves out the lookup secrets that cannot affect the pillar. */
-export function mergePillarScopes(pillarenvs: readonly string[], getScope: (pillarenv: string) => Scope): MergedRecords {
+export function mergePillarScopes(
+  pillarenvs: readonly string[],
+  getScope: (pillarenv: string) => Scope,
+): MergedRecords {
   const scopes = pillarenvs.map(getScope);
-  if (scopes.every((scope) => listLookupSecrets(scope).length === 0)) return mergeScopes(pillarenvs, getScope);
+  if (scopes.every((scope) => listLookupSecrets(scope).length === 0))
+    return mergeScopes(pillarenvs, getScope);
   const names = withReferencedNames(scopes, scopes.flatMap(listMentionedLookupNames));
   return mergeScopes(pillarenvs, (pillarenv) => {
     const scope = getScope(pillarenv);

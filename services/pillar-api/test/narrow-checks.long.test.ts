@@ -415,6 +415,27 @@ test('a change to one collection or minion reads no more rows in a larger estate
   assert.deepEqual(await measureReads(30), small);
 });
 
+test('a change of memberships reads none of the lookup secrets that the minion keeps', async () => {
+  await using estate = await openTestEstate();
+  await estate.write([
+    putMasterEnvs([], 'absent'),
+    putCollection('all', undefined, 'absent'),
+    putCollection('m.secrets', 'all', 'absent'),
+    putCollection('web', undefined, 'absent'),
+    putMinion('a', ['m.secrets'], 'absent'),
+    createPillar('all', 'motd', 1),
+    createPillar('web', 'port', 80),
+    ...Array.from({ length: 50 }, (_, i) => createPillar('m.secrets', `key${i}`, { '!ref': 'motd' })),
+  ]);
+  const tally = { rows: 0, seen: new WeakSet() };
+  await using view = await countRows(estate.store, tally).openView();
+  const change = await readEstateDiff(view, [putMinion('a', ['web', 'm.secrets'])]);
+  assert.deepEqual(change.names.toSorted(), ['motd', 'port']);
+  assert.deepEqual(await Array.fromAsync(findMinionsGainingRecipes(view, change)), []);
+  assert.ok(tally.rows > 0 && tally.rows < 50, String(tally.rows));
+  assert.equal((await readEstateDiff(view, [putMinion('a', ['web'])])).names.length, 52);
+});
+
 test('health rechecks all minions after any change to base that can break a reference', async () => {
   await using estate = await openTestEstate();
   const pillars = [

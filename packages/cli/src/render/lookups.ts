@@ -21,13 +21,13 @@ import {
   toResolveError,
   withAncestors,
 } from '@colonnade/merge';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { outlineToYaml, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 import { valueToOutline } from '@colonnade/value/outline';
 import { hasPerMinionRecipe } from './lookup-entries.ts';
-import { createNewEntryLister } from './new-lookup-entries.ts';
-import { createProgress } from '@colonnade/service-kit/progress';
 import { describeMergeFailures, type MergeFailure } from './merge-failures.ts';
 import { listMinionScopes } from './merge-minion.ts';
+import { createNewEntryLister } from './new-lookup-entries.ts';
 
 type Minion = {
   id: string;

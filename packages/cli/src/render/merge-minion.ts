@@ -15,7 +15,11 @@ import type { Value, ValueObject } from '@colonnade/value';
 
 type Minion = { master: string; id: string; collections: readonly string[] };
 
-export function listMinionScopes(minion: Minion, envs: readonly string[], tree: CollectionTree): readonly string[] {
+export function listMinionScopes(
+  minion: Minion,
+  envs: readonly string[],
+  tree: CollectionTree,
+): readonly string[] {
   return resolveScopes([AUTO_ENV, ...envs].join(), minion, tree).scopes;
 }
 

@@ -1,4 +1,3 @@
-import { createProgress } from '@colonnade/service-kit/progress';
 import { createHash } from 'node:crypto';
 import {
   existsSync,
@@ -12,6 +11,7 @@ import {
 import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { formatQuantity } from '@colonnade/contracts';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { createFileErrorHandler, usageErrorWithoutHelp } from '../errors.ts';
 import { formatLookupFiles } from './lookup-files.ts';
 import type { RenderedLookups } from './lookups.ts';
@@ -102,7 +102,9 @@ async function writeDraft(
   const checksums: string[] = [];
   const pending: Promise<string>[] = [];
   // Nothing may still be writing to the draft when the caller deletes it.
-  await using _pendingWrites = { [Symbol.asyncDispose]: async () => void (await Promise.allSettled(pending)) };
+  await using _pendingWrites = {
+    [Symbol.asyncDispose]: async () => void (await Promise.allSettled(pending)),
+  };
   const write = async (file: string, content: string | Promise<string>) => {
     const text = await content;
     await writeFile(path.join(draft, file), text, { flag: 'wx' });

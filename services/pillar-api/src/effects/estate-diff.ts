@@ -1,4 +1,11 @@
-import { collectionEnv, isWholeSecret, MERGE_OPTIONS_PILLAR, parseEnv } from '@colonnade/contracts';
+import {
+  collectionEnv,
+  isServiceMember,
+  isWholeSecret,
+  LOOKUP_COLLECTION_SUFFIX,
+  MERGE_OPTIONS_PILLAR,
+  parseEnv,
+} from '@colonnade/contracts';
 import type { BatchLookups, EstateView, Mutation, PillarRecord } from '@colonnade/estate-store';
 import { BASE_ENV, getInventoryGrains } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
@@ -76,9 +83,15 @@ export async function readEstateDiff(
   const joined = [...minions[1]].flatMap(([key, after]) => {
     if (after === undefined) return [];
     const previousIds = minions[0].get(key)?.collections ?? [];
-    const keepsOrder =
-      previousIds.join() === after.collections.join() && getMasters(after.master)[1] === after.master;
-    return keepsOrder ? [] : [...previousIds, ...after.collections];
+    const ids = [...previousIds, ...after.collections];
+    if (getMasters(after.master)[1] !== after.master) return ids;
+    if (previousIds.join() === after.collections.join()) return [];
+    // `MASTER.secrets` can hold thousands of names. It always comes right after `base`, so only its ancestors can move.
+    const secretsId = after.master + LOOKUP_COLLECTION_SUFFIX;
+    if (isServiceMember(after) || !previousIds.includes(secretsId) || !after.collections.includes(secretsId))
+      return ids;
+    const parents = fleets.flatMap(({ collections }) => collections.get(secretsId)?.parentId ?? []);
+    return [...ids.filter((id) => id !== secretsId), ...parents];
   });
   const branches = listBranchScopes(fleets, [...listMovedCollections(mutations, fleets[0]), ...joined]);
   const names = new Set(listAffectedNames([...pillars.removed, ...pillars.added]));

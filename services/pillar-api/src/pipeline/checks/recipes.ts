@@ -3,7 +3,6 @@
 import {
   type CertificateAuthority,
   ColonnadeError,
-  collectionEnv,
   LIMITS,
   minionEnv,
   minionTarget,
@@ -14,9 +13,18 @@ import { type EstateView, type PillarRecord, splitMinionKey } from '@colonnade/e
 import { listRootScopes } from '@colonnade/merge';
 import { stringifyCanonical } from '@colonnade/value';
 import { describeFieldPath, getRecipe } from '@colonnade/value/outline';
-import { findAffectedCollections, streamAffectedMinions } from '../../effects/affected-minions.ts';
+import {
+  type ComparedMinion,
+  findAffectedCollections,
+  streamAffectedMinions,
+} from '../../effects/affected-minions.ts';
 import { mapBeforeAfter } from '../../effects/before-after.ts';
-import { collectSharedScopes, type EstateDiff, readEstateDiff } from '../../effects/estate-diff.ts';
+import {
+  collectSharedScopes,
+  type EstateDiff,
+  listBranchScopes,
+  readEstateDiff,
+} from '../../effects/estate-diff.ts';
 import { batchKeys } from '../../effects/key-batches.ts';
 import { hasOutlines } from '../../effects/reference-cache.ts';
 import type { MinionMemberships } from '../../effects/simulate-mutations.ts';
@@ -138,22 +146,26 @@ export async function* findMinionsGainingRecipes(
   );
   await load([...sharedScopes, ...changedScopes, ...minionScopes]);
   if (reach === 'all' && byScope[1].size === 0) return;
-  const listMinionRecipes = (
-    { master, id }: MinionMemberships,
-    collections: readonly string[],
-    side: 0 | 1,
-  ) => {
-    const { tree } = change.fleets[side];
-    const branches = collections
-      .flatMap(tree.branch)
-      .map((collectionId) => collectionEnv(collectionId, tree.get(collectionId)?.owner));
+  const listScopes = ({ master, id }: MinionMemberships, collections: readonly string[], side: 0 | 1) => {
+    const branches = listBranchScopes([change.fleets[side]], collections);
     const envs = change.fleets[side].envs.get(master) ?? [];
-    const scopes = new Set([...listRootScopes({ master }, envs), ...branches, minionEnv(id, master)]);
-    return [...scopes].flatMap((scope) => byScope[side].get(scope) ?? []);
+    return new Set([...listRootScopes({ master }, envs), ...branches, minionEnv(id, master)]);
+  };
+  const listMinionRecipes = (...args: Parameters<typeof listScopes>) =>
+    [...listScopes(...args)].flatMap((scope) => byScope[args[2]].get(scope) ?? []);
+  /** The scopes that a minion keeps can be large, and matter only if it gains a recipe. */
+  const dropMinionsWithoutGains = async (page: readonly ComparedMinion[]) => {
+    if (changedScopes.size > 0) return page;
+    const joinedScopes = page.map(({ minion, collections }) => [
+      ...listScopes(minion, collections[1], 1).difference(listScopes(minion, collections[0], 0)),
+    ]);
+    await load(joinedScopes.flat());
+    return page.filter((_, i) => joinedScopes[i]?.some((scope) => byScope[1].has(scope)));
   };
   const previousCount =
     movedMinion === undefined ? 0 : listMinionRecipes(movedMinion, movedMinion.collections, 0).length;
-  for await (const page of streamAffectedMinions(view, change, changedScopes, reach)) {
+  for await (const affected of streamAffectedMinions(view, change, changedScopes, reach)) {
+    const page = await dropMinionsWithoutGains(affected);
     await load(
       collectSharedScopes(
         change.fleets,
