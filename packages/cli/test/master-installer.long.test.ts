@@ -68,19 +68,29 @@ test('options that are kept from the overwritten installer are named', async () 
   assert.match((await create('east --installer join')).stderr, /from the earlier join: inventory_grains\. /u);
 });
 
-test('--options accepts every option of the module, except for inline secrets', async () => {
+test('--options knows every option of the module and its limits, except for inline secrets', async () => {
   const source = await readFile(path.join(BUNDLED_MODULE_DIR, 'lib/options.py'), 'utf8');
   const file = path.join(cli.dir, 'all');
-  const readTable = (table: string) => {
-    const text = source.split(`\n${table} = {`)[1]?.split('}\n')[0];
-    const names = text?.match(/(?<=")(?!token"|password")\w+(?=":)/gu) ?? assert.fail(table);
-    return Object.fromEntries(names.map((name) => [name, file]));
-  };
-  const nested = ['tls', 'sentinel', 'breaker'].map((name) => [
-    name,
-    readTable(`_${name.toUpperCase()}_OPTIONS`),
-  ]);
-  await writeFile(file, JSON.stringify({ ...readTable('_OPTIONS'), ...Object.fromEntries(nested) }));
+  for (const parent of ['', 'tls', 'sentinel', 'breaker']) {
+    const table = parent === '' ? '_OPTIONS' : `_${parent.toUpperCase()}_OPTIONS`;
+    const text = source.split(`\n${table} = {`)[1]?.split('}\n')[0] ?? assert.fail(table);
+    const read = async (name: string, value: unknown) => {
+      await writeFile(
+        file,
+        JSON.stringify(parent === '' ? { [name]: value } : { [parent]: { [name]: value } }),
+      );
+      return await readOptionsFile(file);
+    };
+    for (const name of text.match(/(?<=")(?!token"|password")\w+(?=":)/gu) ?? assert.fail(table))
+      await assert.rejects(read(name, null), new RegExp(`${name} must be`, 'u'));
+    for (const [, name = '', ...limits] of text.matchAll(/"(\w+)": _integer\((\w+), (\w+)\)/gu)) {
+      const [min = 0, max = 0] = limits.map((limit) => Number(limit.replaceAll('_', '')));
+      for (const value of [min, max]) await read(name, value);
+      for (const value of [min - 1, max + 1, String(min)])
+        await assert.rejects(read(name, value), new RegExp(`from ${min} to ${max}$`, 'u'));
+    }
+  }
+  await writeFile(file, "{tls: true, sentinel: {hosts: ['[::1]:26379'], service: a, tls: false}}");
   await assert.doesNotReject(readOptionsFile(file));
 });
 

@@ -20,40 +20,75 @@ const CARRIED_FILES = new Map([
   ['sentinel.password_file', 'sentinel-password'],
 ]);
 
-/** The same names as in infra/salt/colonnade_salt/lib/options.py. */
-const OPTION_NAMES = [
-  ...CARRIED_FILES.keys(),
+const TEXT_OPTIONS = [
   'master',
   'host',
-  'port',
   'unix_socket',
   'username',
-  'bridge_key',
-  'tls',
   'tls.server_name',
-  'sentinel',
-  'sentinel.hosts',
   'sentinel.service',
   'sentinel.username',
-  'sentinel.tls',
-  'budget_ms',
-  'max_queue',
-  'breaker',
-  'breaker.failures',
-  'breaker.cooldown_ms',
   'pillarenv',
   'report_name',
-  'allow_pillar_cache',
-  'allow_minion_data_cache',
   'api_url',
-  'api_insecure_http',
-  'inventory_grains',
   'identity_file',
   'enrol_token_file',
 ];
 
+type Rule = { expected: string; accepts(value: unknown): boolean };
+
+const isText = (value: unknown) => typeof value === 'string' && value !== '';
+const isPort = (text = '') => Number(text) >= 1 && Number(text) <= 65_535;
+const isAddress = (value: unknown) => typeof value === 'string' && isPort(/.:(\d+)$/u.exec(value)?.[1]);
+
+const TEXT: Rule = { expected: 'a string that is not empty', accepts: isText };
+const FLAG: Rule = { expected: 'true or false', accepts: (value) => typeof value === 'boolean' };
+const MAPPING: Rule = { expected: 'a mapping', accepts: isMapping };
+const integer = (min: number, max: number): Rule => ({
+  expected: `a whole number from ${min} to ${max}`,
+  accepts: (value) => typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max,
+});
+
+/** The same options and limits as in infra/salt/colonnade_salt/lib/options.py. */
+const RULES = new Map<string, Rule>([
+  ...[...CARRIED_FILES.keys(), ...TEXT_OPTIONS].map((name) => [name, TEXT] as const),
+  ['port', integer(1, 65_535)],
+  ['budget_ms', integer(200, 10_000)],
+  ['max_queue', integer(1, 1_000_000)],
+  ['breaker', MAPPING],
+  ['breaker.failures', integer(1, 1000)],
+  ['breaker.cooldown_ms', integer(100, 600_000)],
+  [
+    'tls',
+    { expected: 'true, false or a mapping', accepts: (value) => FLAG.accepts(value) || isMapping(value) },
+  ],
+  ['sentinel', MAPPING],
+  ['sentinel.tls', FLAG],
+  [
+    'sentinel.hosts',
+    {
+      expected: 'a list of addresses, such as [redis.example:26379]',
+      accepts: (value) => Array.isArray(value) && value.length > 0 && value.every(isAddress),
+    },
+  ],
+  [
+    'bridge_key',
+    {
+      expected: 'a public key of 32 bytes in base64',
+      accepts: (value) => typeof value === 'string' && /^[A-Za-z0-9+/]{43}=$/u.test(value),
+    },
+  ],
+  [
+    'inventory_grains',
+    { expected: 'a list of names', accepts: (value) => Array.isArray(value) && value.every(isText) },
+  ],
+  ['allow_pillar_cache', FLAG],
+  ['allow_minion_data_cache', FLAG],
+  ['api_insecure_http', FLAG],
+]);
+
 /**
- * Reads the Salt module's options, and the files that they name. The installer's test validates their values.
+ * Reads the Salt module's options, and the files that they name.
  * @throws ColonnadeError `misconfigured`
  */
 export async function readOptionsFile(file: string): Promise<ModuleSettings> {
@@ -71,7 +106,7 @@ export async function readOptionsFile(file: string): Promise<ModuleSettings> {
         );
       if (key.includes('.'))
         throw usageErrorWithoutHelp(`${file}: write ${key} as a nested mapping, as in "tls: {ca: FILE}"`);
-      assertKnownOption(file, prefix + key);
+      assertValidOption(file, prefix + key, value);
       if (isMapping(value)) await collectFiles(value, `${key}.`);
       const name = CARRIED_FILES.get(prefix + key);
       if (name === undefined) continue;
@@ -80,12 +115,19 @@ export async function readOptionsFile(file: string): Promise<ModuleSettings> {
     }
   };
   await collectFiles(options, '');
+  const { tls, sentinel } = options;
+  if (isMapping(tls) && 'key' in tls && !('cert' in tls))
+    throw usageErrorWithoutHelp(`${file}: tls.key needs tls.cert`);
+  if (isMapping(sentinel) && !('hosts' in sentinel && 'service' in sentinel))
+    throw usageErrorWithoutHelp(`${file}: sentinel needs both hosts and service`);
   return { options, files };
 }
 
-function assertKnownOption(file: string, name: string): void {
-  if (OPTION_NAMES.includes(name)) return;
-  const closest = findClosestName(name, OPTION_NAMES);
+function assertValidOption(file: string, name: string, value: unknown): void {
+  const rule = RULES.get(name);
+  if (rule?.accepts(value)) return;
+  if (rule !== undefined) throw usageErrorWithoutHelp(`${file}: ${name} must be ${rule.expected}`);
+  const closest = findClosestName(name, [...RULES.keys()]);
   const advice = closest === undefined ? 'see infra/salt/README.md#options' : `did you mean ${closest}?`;
   throw usageErrorWithoutHelp(`${file}: the Salt module has no option ${name}; ${advice}`);
 }
