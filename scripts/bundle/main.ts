@@ -10,7 +10,13 @@ import { PACKAGE_ROOT, PROGRAMS } from '../../packages/service-kit/src/programs.
 import { replaceFile } from '../../packages/service-kit/src/replace-file.ts';
 import { DIRECT_IMPORTS_PLUGIN } from './direct-imports.ts';
 import { formatLicenses } from './licenses.ts';
-import { BUNDLE_OPTIONS, ENGLISH_ONLY_PLUGIN, RELOCATE_PATHS_PLUGIN, wrapForWarmStart } from './options.ts';
+import {
+  BUNDLE_OPTIONS,
+  ENGLISH_ONLY_PLUGIN,
+  NO_YAML_LOGS_PLUGIN,
+  RELOCATE_PATHS_PLUGIN,
+  wrapForWarmStart,
+} from './options.ts';
 import { dedupePackages, listBundledPackages } from './packages.ts';
 import { buildSbom } from './sbom.ts';
 import { WORKERS } from './workers.ts';
@@ -33,7 +39,13 @@ const LOAD_ON_DEMAND_PLUGIN: Plugin = {
   },
 };
 
-const PLUGINS = [DIRECT_IMPORTS_PLUGIN, RELOCATE_PATHS_PLUGIN, ENGLISH_ONLY_PLUGIN, LOAD_ON_DEMAND_PLUGIN];
+const PLUGINS = [
+  DIRECT_IMPORTS_PLUGIN,
+  RELOCATE_PATHS_PLUGIN,
+  ENGLISH_ONLY_PLUGIN,
+  NO_YAML_LOGS_PLUGIN,
+  LOAD_ON_DEMAND_PLUGIN,
+];
 
 type File = readonly [name: string, content: string | Uint8Array];
 

@@ -40,6 +40,16 @@ export const ENGLISH_ONLY_PLUGIN: Plugin = {
   },
 };
 
+/** The yaml library reads its debugging variables for every token, which takes a sixth of its time. */
+export const NO_YAML_LOGS_PLUGIN: Plugin = {
+  name: 'no YAML logs',
+  setup({ onLoad }) {
+    onLoad({ filter: /yaml\/dist\/(parse\/parser|compose\/composer)\.js$/ }, async ({ path: file }) => ({
+      contents: (await readFile(file, 'utf8')).replaceAll(/node_process\.env\.LOG_\w+/gu, 'false'),
+    }));
+  },
+};
+
 /** Lets a bundle in `lib/` find the files next to its sources, as well as the bundles of its worker threads. */
 export const RELOCATE_PATHS_PLUGIN: Plugin = {
   name: 'beside the sources',
