@@ -42,6 +42,15 @@ export function createProgress(): Progress {
   return progress;
 }
 
+/** Yields the items, and reports how many have been taken, as in `Read 3 of 9 files`. */
+export function* countProgress<T>(verb: string, items: readonly T[], noun: string): Generator<T> {
+  using progress = createProgress();
+  for (const [index, item] of items.entries()) {
+    progress.update(`${verb} ${index} of ${items.length} ${noun}`);
+    yield item;
+  }
+}
+
 /** Leaves the terminal to a person or another program until it is disposed. */
 export function pauseProgress(): Disposable {
   if (pauseCount++ === 0) display?.setPaused(true);

@@ -8,6 +8,7 @@ import {
   INHERITED_FOLDER,
   SETTINGS_FILE,
 } from '@colonnade/estate-files';
+import { countProgress, createProgress } from '@colonnade/service-kit/progress';
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 import { createFileErrorHandler, usageErrorWithoutHelp } from '../errors.ts';
 import { listCommittedFiles, readCommittedFiles } from '../git.ts';
@@ -57,11 +58,13 @@ function addText({ texts, problems }: FolderTexts, file: string, size: number, r
 export function readWorkingTree(folder: string): FolderTexts {
   const contents: FolderTexts = { texts: new Map(), problems: [] };
   let entryCount = 0;
+  using progress = createProgress();
   const walk = (subfolder: string) => {
     for (const entry of readdirSync(path.join(folder, subfolder), { withFileTypes: true })) {
       const file = path.posix.join(subfolder, entry.name);
       const fullPath = path.join(folder, file);
       entryCount += 1;
+      progress.update(`Read ${contents.texts.size} files`);
       if (entryCount > 2 * LIMITS.importRecords)
         throw usageErrorWithoutHelp(`${folder} has too many files to be an estate folder`);
       if (entry.name.startsWith('.')) continue;
@@ -99,7 +102,8 @@ export async function readFolderAtCommit(folder: string, commit: string): Promis
  */
 export function writeFolderTexts(folder: string, texts: ReadonlyMap<string, string | undefined>): void {
   const isLast = ([file]: [string, unknown]) => Number(file === SETTINGS_FILE);
-  for (const [file, text] of [...texts].sort((a, b) => isLast(a) - isLast(b))) {
+  const ordered = [...texts].sort((a, b) => isLast(a) - isLast(b));
+  for (const [file, text] of countProgress('Wrote', ordered, 'files')) {
     const fullPath = path.join(folder, file);
     withFileErrors(fullPath, 'cannot be written', () => {
       if (text === undefined) return rmSync(fullPath);

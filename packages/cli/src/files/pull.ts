@@ -10,6 +10,7 @@ import {
   SETTINGS_FILE,
   wouldOverwriteEdits,
 } from '@colonnade/estate-files';
+import { countProgress } from '@colonnade/service-kit/progress';
 import { fromPlain, valueToYaml } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageErrorWithoutHelp } from '../errors.ts';
@@ -48,7 +49,7 @@ export const pullCommand = defineCommand({
   ],
   async run(session, { args: { folder }, options }) {
     const { texts, problems } = readWorkingTree(folder);
-    const files = readEstateFolder(texts);
+    const files = readEstateFolder(countProgress('Parsed', [...texts], 'files'));
     const refuse = (pullProblems: readonly FileProblem[]) => refusePull(session, folder, pullProblems);
     if (problems.length + files.problems.length > 0) return await refuse([...problems, ...files.problems]);
     const { settings } = files;

@@ -14,7 +14,7 @@ import {
   zPlan,
 } from '@colonnade/contracts';
 import { type EstateFolder, readEstateFolder, SETTINGS_FILE } from '@colonnade/estate-files';
-import { createProgress } from '@colonnade/service-kit/progress';
+import { countProgress, createProgress } from '@colonnade/service-kit/progress';
 import { parsePath } from '@colonnade/value/outline';
 import { usageErrorWithoutHelp } from '../errors.ts';
 import type { Session } from '../session.ts';
@@ -47,7 +47,7 @@ export function checkEstateFolder(
         : `did you mean ${inner}?`;
     throw usageErrorWithoutHelp(`${label} has no ${SETTINGS_FILE}; ${advice}`);
   }
-  const files = readEstateFolder(texts);
+  const files = readEstateFolder(countProgress('Parsed', [...texts], 'files'));
   // A failed checkout or a mistyped command can leave only estate.yaml, and max_deletions wouldn't stop a small estate
   // from being wiped.
   if (texts.size === 1 && problems.length === 0)

@@ -11,7 +11,7 @@ import {
 import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { formatQuantity } from '@colonnade/contracts';
-import { createProgress } from '@colonnade/service-kit/progress';
+import { countProgress } from '@colonnade/service-kit/progress';
 import { createFileErrorHandler, usageErrorWithoutHelp } from '../errors.ts';
 import { formatLookupFiles } from './lookup-files.ts';
 import type { RenderedLookups } from './lookups.ts';
@@ -131,9 +131,7 @@ async function writeDraft(
   if (lookups !== undefined) {
     for (const dir of LOOKUP_DIRS) mkdirSync(path.join(draft, dir));
     const files = [...formatLookupFiles(lookups, secrets !== undefined)];
-    using progress = createProgress();
-    for (const [index, { file, text, isSecret }] of files.entries()) {
-      progress.update(`Wrote ${index} of ${files.length} files for lookups`);
+    for (const { file, text, isSecret } of countProgress('Wrote', files, 'files for lookups')) {
       await add(`${LOOKUPS_DIR}/${file}`, isSecret && secrets !== undefined ? secrets.encrypt(text) : text);
     }
   }

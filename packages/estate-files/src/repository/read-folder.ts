@@ -60,7 +60,7 @@ export type EstateFolder = FileFindings & {
 };
 
 /** Parses an estate folder, given the contents of its files by path. */
-export function readEstateFolder(texts: ReadonlyMap<string, string>): EstateFolder {
+export function readEstateFolder(texts: Iterable<readonly [file: string, text: string]>): EstateFolder {
   const findings: FileFindings = { problems: [], notes: [] };
   const { problems } = findings;
   const byStem = new Map<string, ParsedFile[]>();
