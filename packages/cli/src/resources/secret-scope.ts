@@ -186,11 +186,14 @@ export async function prepareScope(
   if (base || collection !== undefined || minion !== undefined) return toTargetOptions(options);
   const { roles } = await api.call('GET /whoami');
   const permissions = getRolePermissions(roles);
-  const collections = (await api.readAll('GET /collections', {})).map(({ id }) => id);
   if (!permissions.has('pillar:write') && options.master === undefined)
-    throw buildNarrowRoleError(name, collections);
+    throw buildNarrowRoleError(
+      name,
+      (await api.readAll('GET /collections', {})).map(({ id }) => id),
+    );
   const master = options.master ?? (await findOnlyMaster(api));
-  if (!collections.includes(master + LOOKUP_COLLECTION_SUFFIX) && permissions.has('collection:write'))
+  const params = { id: master + LOOKUP_COLLECTION_SUFFIX };
+  if (permissions.has('collection:write') && !(await api.tryCall('GET /collections/:id', { params })))
     await createSecretsCollection(session, master);
   return toTargetOptions({ ...options, master });
 }
