@@ -480,13 +480,22 @@ describe("an operator's daily work", () => {
     await run('minion add north e --like a');
   });
 
-  test('a dry run of "minion add" tells even a viewer what would be refused, and how much it checked', async () => {
-    const ids = Array.from({ length: 101 }, (_, i) => `dry-${i}`);
+  test('a dry run of "minion add" tells even a viewer what would be refused, for any of the minions', async () => {
+    const ids = Array.from({ length: 201 }, (_, i) => `dry-${1000 + i}`);
     const records = [
       { kind: 'master', id: 'dry' },
       { kind: 'collection', id: 'strict', name: 'strict' },
       { kind: 'pillar', tgt_type: 'collection', collection_id: 'strict', name: 'size', value: 'text' },
       ...ids.map((id) => ({ kind: 'minion', master: 'dry', id })),
+      // Only the last minion would get the text.
+      ...ids.slice(0, -1).map((minion_id) => ({
+        kind: 'pillar',
+        tgt_type: 'minion',
+        master: 'dry',
+        minion_id,
+        name: 'size',
+        value: 1,
+      })),
     ];
     await writePrivateFile(cli.dir, 'dry.json', JSON.stringify(records));
     await writePrivateFile(cli.dir, 'size.json', '{"type": "integer"}');
@@ -498,7 +507,7 @@ describe("an operator's daily work", () => {
       env: { COLONNADE_TOKEN_FILE: `${cli.dir}/reader/token` },
     });
     assert.equal(code, 0);
-    assert.match(stderr, /warning: dry-\d+: saving this would be refused: .*must be integer/u);
-    assert.match(stderr, /checked 100 of 101 minions: a dry run checks up to 100\n/u);
+    assert.match(stderr, /warning: saving this would be refused: (?=.*dry-1200).*must be integer/u);
+    assert.doesNotMatch(stderr, /checked \d+ of/u);
   });
 });

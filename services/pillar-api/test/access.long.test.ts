@@ -94,6 +94,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'GET /pillars/:pid/exposure': ['auditor', 'admin'],
   'GET /exposure': ['auditor', 'admin'],
   'POST /explain/preview': ROLES,
+  'POST /minions/preview': ROLES,
   'POST /pillars/preview': ROLES,
   'POST /collections/:id/rule/preview': ROLES,
   // Permissions depend on the repository named in the body, and are covered in test/review.

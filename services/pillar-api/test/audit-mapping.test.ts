@@ -21,6 +21,7 @@ const READS_WITH_BODY = [
   'POST /pillars/list',
   'POST /pillars/search',
   'POST /explain/preview',
+  'POST /minions/preview',
   'POST /pillars/preview',
   'POST /collections/:id/rule/preview',
   'POST /estate-files/plan',

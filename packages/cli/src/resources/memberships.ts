@@ -3,7 +3,7 @@ import {
   BROKEN_REFERENCES_WARNING,
   ColonnadeError,
   formatQuantity,
-  formatShortList,
+  LIMITS,
   matchesGlob,
   pluralize,
 } from '@colonnade/contracts';
@@ -38,7 +38,8 @@ const ADD_OPTIONS = {
 } as const;
 const BULK_HELP =
   'If any ID or glob matches no minion, nothing changes. Minions are updated one at a time, so if the command fails partway, run it again.';
-const MAX_PREVIEWED_MINIONS = 100;
+/** With more patterns, listing every minion takes fewer requests. */
+const MAX_SEARCHES = 20;
 
 type MembershipInput = {
   args: ParsedArguments<typeof ARGS>;
@@ -164,7 +165,7 @@ async function changeMany(
       );
     await writeAll(session, changes, model !== undefined);
   }
-  if (dryRun) await previewSample(session, changes);
+  if (dryRun) await previewAll(session, changes);
   if (json) await out.json({ dry_run: dryRun, items: changes.map(({ etag: _, ...change }) => change) });
   else out.note(`${count} ${dryRun ? 'would change' : 'changed'}`);
 }
@@ -177,7 +178,9 @@ async function findLiftingCollectionsByMinion(
   added: readonly string[],
 ) {
   const liftingCollections = new Map<string, string[]>();
-  for (const minion of minions) {
+  using progress = createProgress();
+  for (const [index, minion] of minions.entries()) {
+    progress.update(`Compared ${index} of ${formatQuantity(minions.length, 'minion')}`);
     const explicitCollections = applyAction('add', [...model.collections, ...minion.collections], added);
     const { collections, warnings } = await retryIfRateLimited(session, () =>
       planCollectionsToLiftStops(session.api(), model, minion, explicitCollections),
@@ -227,24 +230,38 @@ async function selectMinions(
     : [];
   const patterns = [...ids.filter((id) => id !== '-'), ...lines.filter((line) => /^[^#]/u.test(line))];
   if (patterns.length === 0) throw usageError('standard input lists no minions');
-  const minions = await session
-    .api()
-    .readAll('GET /minions', { master: isGlob(master) ? undefined : master });
-  const byId = Map.groupBy(
-    minions.filter((minion) => matchesGlob(master, minion.master)),
-    (minion) => minion.id,
-  );
+  const listMinions = async (search?: string) => {
+    const query = { master: isGlob(master) ? undefined : master, search };
+    const minions = await session.api().readAll('GET /minions', query);
+    return Map.groupBy(
+      minions.filter((minion) => matchesGlob(master, minion.master)),
+      (minion) => minion.id,
+    );
+  };
+  const searches = new Set(patterns.map(findSearchText));
+  const byId: Awaited<ReturnType<typeof listMinions>> = new Map();
+  for (const search of searches.has('') || searches.size > MAX_SEARCHES ? [undefined] : searches)
+    for (const [id, minions] of await listMinions(search)) byId.set(id, minions);
   const knownIds = [...byId.keys()];
-  const selectedIds = patterns.flatMap((pattern) => {
+  const selectedIds = new Set<string>();
+  for (const pattern of patterns) {
     const matches = byId.has(pattern) ? [pattern] : knownIds.filter((id) => matchesGlob(pattern, id));
-    if (matches.length > 0) return matches;
-    const suggestion = findClosestName(pattern, knownIds);
+    for (const id of matches) selectedIds.add(id);
+    if (matches.length > 0) continue;
+    const suggestion = findClosestName(pattern, [...(await listMinions()).keys()]);
     const reason = `no minion of ${master} matches ${pattern}, so nothing was changed`;
     throw suggestion === undefined
       ? new ColonnadeError('not_found', reason)
       : new NotFoundWithHint(`${reason}; did you mean ${suggestion}?`);
-  });
-  return [...new Set(selectedIds)].flatMap((id) => byId.get(id) ?? []);
+  }
+  return [...selectedIds].flatMap((id) => byId.get(id) ?? []);
+}
+
+/** Returns a text that every ID that matches the pattern contains, or an empty one if the API can't search for it. */
+function findSearchText(pattern: string): string {
+  const literals = pattern.replace(/\[.*/su, '').split(/[*?]/u);
+  const [longest = ''] = literals.sort((a, b) => b.length - a.length);
+  return /^\P{Cc}{1,255}$/u.test(longest) ? longest : '';
 }
 
 async function writeAll(
@@ -279,32 +296,28 @@ async function writeAll(
 /**
  * Asks for a preview, which a viewer may do too. Problems are only warnings, because someone else may make the change.
  */
-async function previewSample(session: Session, changes: readonly MembershipChange[]): Promise<void> {
-  // Minions with the same collections usually get the same answer, so start with one of each kind.
-  const kinds = Map.groupBy(changes, ({ master, before }) => `${master} ${before}`);
-  const firstOfEachKind = [...kinds.values()].flatMap((kind) => kind.slice(0, 1));
-  const orderedChanges = [...new Set([...firstOfEachKind, ...changes])];
-  const minionsByWarning = new Map<string, string[]>();
-  let checkedCount = 0;
-  let reason = `a dry run checks up to ${MAX_PREVIEWED_MINIONS}`;
-  try {
-    for (const { master, id, after: collections } of orderedChanges.slice(0, MAX_PREVIEWED_MINIONS)) {
-      const body = { master, minion_id: id, collections, with_rules: true, values: 'omit' } as const;
-      const preview = await retryIfRateLimited(session, () =>
-        session.api().call('POST /explain/preview', { body }),
+async function previewAll(session: Session, changes: readonly MembershipChange[]): Promise<void> {
+  const total = formatQuantity(changes.length, 'minion');
+  const shownWarnings = new Set<string>();
+  using progress = createProgress();
+  for (let offset = 0; offset < changes.length; offset += LIMITS.previewChanges) {
+    progress.update(`Checked ${offset} of ${total}`);
+    const minions = changes
+      .slice(offset, offset + LIMITS.previewChanges)
+      .map(({ master, id, after }) => ({ master, minion_id: id, collections: after }));
+    try {
+      const { warnings } = await retryIfRateLimited(session, () =>
+        session.api().call('POST /minions/preview', { body: { minions } }),
       );
-      for (const warning of preview.warnings ?? [])
-        minionsByWarning.set(warning, [...(minionsByWarning.get(warning) ?? []), id]);
-      checkedCount += 1;
+      for (const warning of new Set(warnings).difference(shownWarnings)) {
+        shownWarnings.add(warning);
+        session.out.note(`warning: ${warning}`);
+      }
+    } catch (error) {
+      if (!(error instanceof ColonnadeError) || session.signal.aborted) throw error;
+      return session.out.note(`checked ${offset} of ${total}: ${error.message}`);
     }
-  } catch (error) {
-    if (!(error instanceof ColonnadeError) || session.signal.aborted) throw error;
-    reason = error.message;
   }
-  for (const [warning, minionIds] of minionsByWarning)
-    session.out.note(`warning: ${formatShortList(minionIds, 1)}: ${warning}`);
-  if (checkedCount < changes.length)
-    session.out.note(`checked ${checkedCount} of ${formatQuantity(changes.length, 'minion')}: ${reason}`);
 }
 
 function writeChange(

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
-import { zCollectionId, zMasterIdOrServices, zMinionId } from '../names.ts';
+import { zCollectionId, zMasterId, zMasterIdOrServices, zMinionId } from '../names.ts';
 import { zMinionGenerationStatus } from '../pillars/accepted.ts';
 import { MERGE_STRATEGIES } from '../pillars/merge-options.ts';
 import {
@@ -15,6 +15,7 @@ import { zExplainedPolicies } from '../pillars/policies.ts';
 import { secretField, secretIfMarked, zTime, zTimeInput } from './common.ts';
 import { zEffects, zPlanOutcome } from './effects.ts';
 import { zPointInTime, zTickText } from './history.ts';
+import { zMinionPut } from './minions.ts';
 import { defineOperation } from './operation.ts';
 import { OUTLINE_FIELDS, zPillarCreate } from './pillars.ts';
 
@@ -198,6 +199,32 @@ export const EXPLAIN_OPERATIONS = [
     answer: z.strictObject({ effects: zEffects, outcome: zPlanOutcome.optional() }),
     fields: { changes: 'As in `POST /explain/preview`.' },
     example: { body: { changes: [{ op: 'set', tgt_type: 'root', name: 'motd', value: 'hello' }] } },
+  }),
+  defineOperation('POST /minions/preview', {
+    summary: 'Checks new memberships for several minions together, as their `PUT` would. Nothing is saved',
+    permission: 'estate:read',
+    scope: 'estate',
+    team: 'own',
+    audited: { verb: 'get', resource: 'minions', subresource: 'preview' },
+    floor: false,
+    body: z.strictObject({
+      minions: z
+        .array(z.strictObject({ master: zMasterId, minion_id: zMinionId, ...zMinionPut.shape }))
+        .min(1, 'is empty')
+        .max(LIMITS.previewChanges, `more than ${LIMITS.previewChanges} minions`)
+        .refine(
+          (minions) =>
+            new Set(minions.map(({ master, minion_id }) => `${master}/${minion_id}`)).size === minions.length,
+          'a minion is listed twice',
+        ),
+    }),
+    answer: z.strictObject({ warnings: z.array(z.string()) }),
+    fields: {
+      minions: 'Each has a `master`, a `minion_id` and its `collections`. It does not have to be registered.',
+    },
+    example: {
+      body: { minions: [{ master: 'salt-west', minion_id: 'web-1.example', collections: ['web'] }] },
+    },
   }),
   defineOperation('GET /explain', {
     summary:

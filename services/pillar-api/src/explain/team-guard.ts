@@ -38,14 +38,7 @@ export async function createExplainGuard(store: Estate['store'], principal: Prin
   const { master, minion_id: minionId, pillarenv = AUTO_ENV } = subject;
   const minion = minionTarget(minionId, master);
   const teamOnly = withoutScopes(principal);
-  await requirePermissionOn(
-    teamOnly,
-    'estate:read',
-    minion,
-    isServiceMember(subject)
-      ? `${minionId} is not one of your team's services`
-      : `${master}/${minionId} is not one of your team's minions`,
-  );
+  await requireTeamMinion(principal, subject);
   const access = await createMergeAccess(store, principal.access);
   const pastTargets = createPastTargetLocator(store, teamOnly);
 
@@ -112,6 +105,19 @@ export async function createExplainGuard(store: Estate['store'], principal: Prin
         ...collections.map((id) => collectionEnv(id)),
       ]),
   };
+}
+
+/** @throws ColonnadeError `forbidden` */
+export async function requireTeamMinion(principal: Principal, subject: Subject): Promise<void> {
+  const { master, minion_id: minionId } = subject;
+  await requirePermissionOn(
+    withoutScopes(principal),
+    'estate:read',
+    minionTarget(minionId, master),
+    isServiceMember(subject)
+      ? `${minionId} is not one of your team's services`
+      : `${master}/${minionId} is not one of your team's minions`,
+  );
 }
 
 /** A generation may date from when the minion had other scopes, and its failure quotes a hook's output. */

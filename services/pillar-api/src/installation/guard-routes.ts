@@ -11,6 +11,7 @@ const WORKS_WITH_ANY_STORE: ReadonlySet<string> = new Set<OperationName>([
   'POST /collections/:id/rule/preview',
   'POST /estate-files/plan',
   'POST /explain/preview',
+  'POST /minions/preview',
   'POST /pillars/:pid/reveal',
   'POST /pillars/list',
   'POST /pillars/search',

@@ -60,6 +60,8 @@ export const SCHEMA_NAMES: Readonly<Record<string, string>> = {
   ExplainedPolicy: 'Explanation > policies > order',
   Preview: 'POST /explain/preview body',
   PreviewChange: 'Preview > changes',
+  MembershipPreviewRequest: 'POST /minions/preview body',
+  MembershipPreview: 'POST /minions/preview',
 
   Collection: 'GET /collections > items',
   CollectionDetail: 'GET /collections/:id',

@@ -13,6 +13,7 @@ import { identityRoutes } from './identity.ts';
 import { inventoryRoutes } from './inventories.ts';
 import { keyRoutes } from './keys.ts';
 import { masterRoutes } from './masters.ts';
+import { membershipPreviewRoutes } from './membership-preview.ts';
 import { minionMoveRoutes } from './minion-move.ts';
 import { minionRoutes } from './minions.ts';
 import { overviewRoutes } from './overview.ts';
@@ -55,6 +56,7 @@ export const allRoutes = (deps: RouteDeps): readonly (Route | OpenRoute)[] => [
   ...inventoryRoutes(deps),
   ...keyRoutes(deps),
   ...masterRoutes(deps),
+  ...membershipPreviewRoutes(deps),
   ...minionMoveRoutes(deps),
   ...minionRoutes(deps),
   ...overviewRoutes(deps),

@@ -99,6 +99,12 @@ const VALUES: Readonly<Record<string, readonly unknown[]>> = {
   'services/:id': ['web-shop', 'db-sync', 'web-absent', 'db-absent'],
   // A task's random ID can contain "db".
   'GET /tasks search': ['web', 'deploy'],
+  'POST /minions/preview minions': [
+    ...MEMBERSHIPS.map((collections) => [{ master: 'm1', minion_id: 'web-1', collections }]),
+    ...MINIONS.filter((id) => id !== 'web-1').map((id) =>
+      ['web-1', id].map((minion_id) => ({ master: 'm1', minion_id, collections: ['web-app'] })),
+    ),
+  ],
   'POST /pillars/list tgt_type': ['root', 'minion'],
   'GET /services/:id/dead-letters services/:id': ['web-listener', 'db-sync'],
   'GET /services/:id/subscription services/:id': ['web-listener', 'db-sync'],

@@ -1,6 +1,6 @@
 // Previews changes to memberships, by reading the pipeline's outcome.
 import type { CollectionRule, Rights, RulePreview } from '@colonnade/contracts';
-import { getExplicitCollections, type MinionRecord } from '@colonnade/estate-store';
+import { getExplicitCollections, type MinionRecord, type Mutation } from '@colonnade/estate-store';
 import { describeUndecidedMembership, findUndecidedMemberships } from '@colonnade/merge';
 import { indexCollections } from '../../estate/collection-index.ts';
 import type { Estate } from '../../estate/estate.ts';
@@ -46,43 +46,72 @@ export async function previewRule(
   };
 }
 
+/** Without `collections`, the minion keeps its explicit memberships. */
+type Placement = { master: string; minion_id: string; collections?: readonly string[] | undefined };
+
 /**
- * Returns a minion as a `PUT` would leave it, whether or not it is registered, and the warnings about that write.
- * @param desiredCollections its explicit memberships, or undefined to keep the current ones
+ * Returns minions as a `PUT` would leave them, whether or not they are registered, and the warnings about those writes.
  * @param viewer the team that is shown the warnings
  */
-export async function previewMemberships(
+export async function previewPlacements(
   estate: Estate,
   author: string,
-  { master, minion_id: id }: { master: string; minion_id: string },
-  desiredCollections: readonly string[] | undefined,
+  placements: readonly Placement[],
   viewer?: Rights,
-): Promise<{ minion: MinionRecord; warnings: string[]; records: readonly RecordChange[] }> {
-  const before = await estate.store.getMinion(master, id);
-  const explicitCollections = before === undefined ? [] : getExplicitCollections(before);
-  const record = {
-    master,
-    id,
-    collections: desiredCollections ?? explicitCollections,
-    registeredBy: before?.registeredBy ?? author,
-  };
+): Promise<{ minions: MinionRecord[]; warnings: string[]; records: readonly RecordChange[] }> {
+  const mutations: Mutation[] = [];
+  const unplacedWarnings: string[] = [];
+  for (const { master, minion_id: id, collections } of placements) {
+    const before = await estate.store.getMinion(master, id);
+    const explicitCollections = before === undefined ? [] : getExplicitCollections(before);
+    const record = {
+      master,
+      id,
+      collections: collections ?? explicitCollections,
+      registeredBy: before?.registeredBy ?? author,
+    };
+    mutations.push({ kind: 'minion.put', expect: before?.tick ?? 'absent', record });
+    // Saving a new minion unchanged confirms that it needs no other collections.
+    if (
+      !before ||
+      (before.registeredBy === AUTO_REGISTRATION_AUTHOR &&
+        record.collections.join() !== explicitCollections.join())
+    )
+      unplacedWarnings.push(
+        ...((await warnIfOutsideExportedCollections(estate.store, record)).warnings ?? []),
+      );
+  }
   const { outcome, warnings } = await previewWithWarnings(estate, author, {
     door: 'membership',
-    mutations: [{ kind: 'minion.put', expect: before?.tick ?? 'absent', record }],
+    mutations,
     showsEffects: true,
     viewer,
   });
-  // Saving a new minion unchanged confirms that it needs no other collections.
-  if (
-    !before ||
-    (before.registeredBy === AUTO_REGISTRATION_AUTHOR &&
-      record.collections.join() !== explicitCollections.join())
-  )
-    warnings.push(...((await warnIfOutsideExportedCollections(estate.store, record)).warnings ?? []));
-  const [change] = filterChangesByKind(outcome.records, 'minion');
-  const minion = change?.after as MinionRecord;
+  warnings.push(...unplacedWarnings);
   const { collections } = indexCollections(await estate.store.listCollections());
-  for (const membership of findUndecidedMemberships(minion, collections, () => change?.facts))
-    warnings.push(`its pillar would fail: ${describeUndecidedMembership(membership, 'this minion')}`);
-  return { minion, warnings, records: outcome.records };
+  const minions = filterChangesByKind(outcome.records, 'minion').map(({ after, facts }) => {
+    const minion = after as MinionRecord;
+    const pillar = placements.length === 1 ? 'its pillar' : `the pillar of ${formatMinionKey(minion)}`;
+    for (const membership of findUndecidedMemberships(minion, collections, () => facts))
+      warnings.push(`${pillar} would fail: ${describeUndecidedMembership(membership, 'this minion')}`);
+    return minion;
+  });
+  return { minions, warnings, records: outcome.records };
+}
+
+/** Like `previewPlacements`, for one minion. */
+export async function previewMemberships(
+  estate: Estate,
+  author: string,
+  { master, minion_id }: Placement,
+  collections: Placement['collections'],
+  viewer?: Rights,
+): Promise<{ minion: MinionRecord; warnings: string[]; records: readonly RecordChange[] }> {
+  const { minions, ...rest } = await previewPlacements(
+    estate,
+    author,
+    [{ master, minion_id, collections }],
+    viewer,
+  );
+  return { minion: minions[0] as MinionRecord, ...rest };
 }

@@ -5,6 +5,7 @@ export const EXCEPTIONS: Record<string, string[]> = {
     'POST /pillars/search',
     'POST /collections/:id/rule/preview',
     'POST /explain/preview',
+    'POST /minions/preview',
     'POST /pillars/preview',
     'POST /estate-files/plan',
     'POST /shared-files/open',
