@@ -10,7 +10,7 @@ const ROOT_KEY_PROBLEM = {
   alert: 'RootKeyIsAtRisk',
   summary: 'crypto-kms on @ may not get its root key at the next start.',
   remedy:
-    'Keep crypto-kms running, because it still has the key in memory. Repair the protector or replace its token. If [the checks have paused](../security/root-key.md#checks-of-the-root-key), restart one crypto-kms after that. If the protector is lost, [use the recovery key](../security/root-key.md#recover).',
+    'Keep crypto-kms running, because it still has the key in memory. Repair the protector or replace its token. If [the checks have paused](../security/root-key.md#regular-checks), restart one crypto-kms after that. If the protector is lost, [use the recovery key](../security/root-key.md#recover).',
 } as const satisfies ProblemDefinition;
 
 export const rootKeyCheck: HealthCheck = {
