@@ -12,6 +12,7 @@ import { DIRECT_IMPORTS_PLUGIN } from './direct-imports.ts';
 import { formatLicenses } from './licenses.ts';
 import {
   BUNDLE_OPTIONS,
+  COMPACT_OPTIONS,
   ENGLISH_ONLY_PLUGIN,
   NO_YAML_LOGS_PLUGIN,
   RELOCATE_PATHS_PLUGIN,
@@ -19,11 +20,14 @@ import {
 } from './options.ts';
 import { dedupePackages, listBundledPackages } from './packages.ts';
 import { buildSbom } from './sbom.ts';
+import { SPLIT_OPTIONS, toNumberedParts } from './split.ts';
 import { WORKERS } from './workers.ts';
 
 const LIB = path.join(PACKAGE_ROOT, 'lib');
 /** This file's mtime records when the bundles were built. */
 const STAMP_FILE = 'licences.txt';
+/** What `warm-start.cjs` appends to the name of a bundle for one of its caches. */
+const CACHE_SUFFIX = /\.[a-z-]+\.compiled$/u;
 
 /** Large libraries that most processes never load. Each gets its own bundle. */
 const ON_DEMAND_LIBRARIES = [
@@ -49,41 +53,51 @@ const PLUGINS = [
 
 type File = readonly [name: string, content: string | Uint8Array];
 
-/** @returns each entry point's code, and a launcher with a stable file name */
-async function bundle(entryPoints: Record<string, string>, overrides: BuildOptions = {}) {
+/** @returns a program's code, and a launcher with a stable file name */
+function toProgramFiles(name: string, parts: string[], launcherArguments = ''): File[] {
+  const contents = wrapForWarmStart(...parts);
+  const codeFile = `${name}.${hash('sha256', contents).slice(0, 12)}.js`;
+  const launcher = `module.exports = require('./warm-start.cjs')(\`\${__dirname}/${codeFile}\`${launcherArguments});\n`;
+  return [
+    [codeFile, contents],
+    [`${name}.cjs`, launcher],
+  ];
+}
+
+async function compile(entryPoints: Record<string, string>, overrides: BuildOptions) {
   const { outputFiles = [], metafile } = await build({
     ...BUNDLE_OPTIONS,
+    ...COMPACT_OPTIONS,
     plugins: PLUGINS,
-    // Each process keeps the whole source in memory. Names aren't minified, so that stack traces stay readable.
-    minifyWhitespace: true,
-    lineLimit: 200,
-    legalComments: 'none',
     ...overrides,
     entryPoints,
     outdir: LIB,
     write: false,
     metafile: true,
   });
-  const files = outputFiles.flatMap(({ path: file, text }): File[] => {
-    const contents = wrapForWarmStart(text);
-    const name = path.basename(file, '.js');
-    const codeFile = `${name}.${hash('sha256', contents).slice(0, 12)}.js`;
-    const launcher = `module.exports = require('./warm-start.cjs')(\`\${__dirname}/${codeFile}\`);\n`;
-    return [
-      [codeFile, contents],
-      [`${name}.cjs`, launcher],
-    ];
-  });
-  return { files, packages: listBundledPackages(metafile, PACKAGE_ROOT) };
+  return { outputFiles, packages: listBundledPackages(metafile, PACKAGE_ROOT) };
+}
+
+async function bundle(entryPoints: Record<string, string>, overrides: BuildOptions = {}) {
+  const { outputFiles, packages } = await compile(entryPoints, overrides);
+  const files = outputFiles.flatMap((file) => toProgramFiles(path.basename(file.path, '.js'), [file.text]));
+  return { files, packages };
+}
+
+/** Each first word, such as `pillar`, runs other code, so it gets its own cache. */
+async function bundleCli(colonnade: string) {
+  const { outputFiles, packages } = await compile({ colonnade }, SPLIT_OPTIONS);
+  const files = toProgramFiles('colonnade', await toNumberedParts(outputFiles), ', process.argv[2]');
+  return { files, packages };
 }
 
 /** Replaces the files one at a time and atomically, so that a program starting meanwhile never sees a partial file. */
 async function writeLib(files: readonly File[]): Promise<void> {
   await mkdir(path.join(LIB, 'console'), { recursive: true });
   for (const [name, content] of files) await replaceFile(path.join(LIB, name), content, { mode: 0o644 });
-  const currentNames = new Set(['console', ...files.flatMap(([name]) => [name, `${name}.compiled`])]);
+  const currentNames = new Set(['console', ...files.map(([name]) => name)]);
   for (const name of await readdir(LIB, { recursive: true }))
-    if (!currentNames.has(name)) await rm(path.join(LIB, name), { force: true });
+    if (!currentNames.has(name.replace(CACHE_SUFFIX, ''))) await rm(path.join(LIB, name), { force: true });
 }
 
 const startedAt = new Date();
@@ -93,7 +107,7 @@ const libraries = ON_DEMAND_LIBRARIES.map(({ name, library, user }) => {
   return [name, createRequire(manifest).resolve(library)];
 });
 const bundles = await Promise.all([
-  bundle({ colonnade }),
+  bundleCli(colonnade),
   bundle({ ...services, ...WORKERS }),
   // The names of these libraries' classes appear in errors. Keeping names slows down the creation of every closure.
   bundle(Object.fromEntries(libraries), { plugins: [], keepNames: true }),

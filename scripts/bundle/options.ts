@@ -30,6 +30,9 @@ export const BUNDLE_OPTIONS = {
   logLevel: 'warning',
 } satisfies BuildOptions;
 
+/** Each process keeps the whole source in memory. Names aren't minified, so that stack traces stay readable. */
+export const COMPACT_OPTIONS = { minifyWhitespace: true, lineLimit: 200, legalComments: 'none' } as const;
+
 /** Drops the dozens of zod locales that Colonnade doesn't use. */
 export const ENGLISH_ONLY_PLUGIN: Plugin = {
   name: 'English only',
@@ -74,13 +77,18 @@ function relocate(text: string, source: string): string {
     .replaceAll('import.meta.dirname', fromLib(`../${path.dirname(source)}`));
 }
 
-/** Turns a CommonJS bundle into the function expression that `warm-start.cjs` runs. */
-export const wrapForWarmStart = (code: string): string =>
-  `(function (exports, require, module, __filename, __dirname) {${toAscii(code)}\n})`;
+/** Turns a CommonJS bundle, or its parts, into the function expressions that `warm-start.cjs` runs. */
+export const wrapForWarmStart = (...parts: string[]): string =>
+  parts
+    .map((code) => `(function (exports, require, module, __filename, __dirname) {${toAscii(code)}\n});`)
+    .join('\f');
 
 /**
  * Escapes non-ASCII characters, because a single one would double the source's memory use. esbuild already escapes them
- * everywhere except in regular expressions.
+ * everywhere except in regular expressions. Form feeds are escaped too, because they separate the parts.
  */
 const toAscii = (text: string) =>
-  text.replace(/[^\0-\x7f]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  text.replace(
+    /[^\0-\x7f]|\f/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );

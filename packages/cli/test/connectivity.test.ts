@@ -80,6 +80,22 @@ test('trusts COLONNADE_CA_FILE as well as the default CAs', {
   assert.match(await runWithCa(damaged), /the CA file .* cannot be used/u);
 });
 
+test('a simple command loads neither undici nor HTTPS, even with a proxy', {
+  skip: process.env.COLONNADE_TEST_BUNDLES === undefined && 'only the bundle defers its imports',
+}, async () => {
+  await using dir = await tempDir('modules');
+  const preload = path.join(dir.path, 'list-modules.cjs');
+  await writeFile(preload, "process.on('exit', () => console.error(process.moduleLoadList.join('\\n')));");
+  const env = {
+    COLONNADE_URL: 'http://pillars.invalid',
+    HTTP_PROXY: url,
+    NODE_OPTIONS: `--require=${preload}`,
+  };
+  const modules = await runForStderr(env);
+  assert.match(modules, /^NativeModule http$/mu);
+  assert.doesNotMatch(modules, /^colonnade:|undici|^NativeModule (?:https|sqlite)$/mu);
+});
+
 test('another address is tried only if it belongs to the same installation', async () => {
   assert.equal(
     await runForStderr({ COLONNADE_URL: unreachableUrl, COLONNADE_URLS: `${unreachableUrl},${url}` }),
