@@ -16,6 +16,7 @@ import { auditPolicyFigure } from './figures/audit-policy.ts';
 import { auditSearchFigure } from './figures/audit-search.ts';
 import { backupFigure } from './figures/backup.ts';
 import { capacityFigure } from './figures/capacity.ts';
+import { cliFigure } from './figures/cli.ts';
 import { companyFigure } from './figures/company.ts';
 import { consoleFigure } from './figures/console.ts';
 import { effectsFigure } from './figures/effects.ts';
@@ -24,13 +25,11 @@ import { eventDelayFigure } from './figures/event-delay.ts';
 import { eventsFigure } from './figures/events.ts';
 import { failingEventsFigure } from './figures/failing-events.ts';
 import { generationsFigure } from './figures/generations.ts';
-import { growthFigure } from './figures/growth.ts';
 import { heapFigure } from './figures/heap.ts';
 import { hooksFigure } from './figures/hooks.ts';
 import { identityFigure } from './figures/identity.ts';
 import { importFigure } from './figures/import.ts';
 import { largeEstateFigure } from './figures/large-estate.ts';
-import { lastReleaseFigure } from './figures/last-release.ts';
 import { lookupsFigure } from './figures/lookups.ts';
 import { mergeFigure } from './figures/merge.ts';
 import { openFigure } from './figures/open.ts';
@@ -50,6 +49,8 @@ import { startFigure } from './figures/start.ts';
 import { stormFigure } from './figures/storm.ts';
 import { teamsFigure } from './figures/teams.ts';
 import { tlsFigure } from './figures/tls.ts';
+import { widthFigure } from './figures/width.ts';
+import { widthMongoFigure } from './figures/width-mongo.ts';
 import { writesFigure } from './figures/writes.ts';
 import { describeMachine } from './machine.ts';
 import type { MeasureRequest } from './measure-alone.ts';
@@ -73,10 +74,10 @@ const figures: readonly BenchFigure[] = [
   openFigure,
   sizeFigure,
   largeEstateFigure,
-  growthFigure,
+  widthFigure,
+  widthMongoFigure,
   ageFigure,
   writesFigure,
-  lastReleaseFigure,
   importFigure,
   effectsFigure,
   planFigure,
@@ -99,6 +100,7 @@ const figures: readonly BenchFigure[] = [
   consoleFigure,
   rewrapFigure,
   startFigure,
+  cliFigure,
   tlsFigure,
 ];
 const defaultFile = path.join(import.meta.dirname, '..', '..', '.colonnade', 'bench.json');

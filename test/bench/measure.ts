@@ -11,6 +11,11 @@ export function computeSpread(values: readonly number[]): Spread {
   return { min: sorted[0] as number, median, max: sorted.at(-1) as number, runs: sorted.length };
 }
 
+/** Converts calls per second to milliseconds per call. */
+export function toMs({ min, median, max, runs }: Spread): Spread {
+  return { min: 1000 / max, median: 1000 / median, max: 1000 / min, runs };
+}
+
 /**
  * Runs the trials in turn, once per round, so that background load affects them equally. An extra warm-up round comes
  * first and is discarded.

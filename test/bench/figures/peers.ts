@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { REPO_ROOT } from '@colonnade/test-support/repo-root';
 import { tempDir } from '@colonnade/test-support/temp';
 import { startMergeBaseline } from '../baseline/merge-baseline.ts';
 import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
@@ -22,10 +21,8 @@ import {
 } from '../support/external-pillars.ts';
 import { type PeerModule, type PeerModules, startPeerModules } from '../support/peer-modules.ts';
 
-const GOAL_MS = 4;
-/** A result within 10% counts as a tie, as in `open`. */
-const TIE_RATIO = 1.1;
-const MONGO_GOAL = 0.7;
+/** The most time that Colonnade may take on each store, as a multiple of OpenBao's. */
+const GOALS = { sqlite: 0.5, mongo: 0.6 };
 const BASELINE_REPLY_BYTES = 3000;
 /** Roughly how long Colonnade sits idle while the other modules take their turns. */
 const PAUSE_MS = 3000;
@@ -40,7 +37,7 @@ export const peersFigure: BenchFigure = {
     const { repeats, report } = options;
     await using folder = await tempDir('peers');
     const dir = folder.path;
-    const python = await prepareSalt(dir, REPO_ROOT, report);
+    const python = await prepareSalt(dir, report);
     const pillars = Object.fromEntries(
       Array.from({ length: PILLARS }, (_, i) => [`pillar_${i}`, { n: i, ratio: 0.5, text: 'x'.repeat(150) }]),
     );
@@ -98,7 +95,6 @@ function toRows({ consecutive }: Timings, { peers: peerModules, missing }: PeerM
     {
       ...row,
       what: 'time in ext_pillar, 20 pillars, 5 secrets opened',
-      goal: { text: `≤ ${GOAL_MS} ms`, met: ours.median <= GOAL_MS },
       ...(unavailablePeers.length === 0
         ? {}
         : { note: `unavailable on this machine: ${unavailablePeers.join('; ')}` }),
@@ -107,8 +103,8 @@ function toRows({ consecutive }: Timings, { peers: peerModules, missing }: PeerM
   for (const [name, { is: floorIs }] of Object.entries(peerModules)) {
     if (failedPeers.includes(name)) continue;
     const floor = computeSpread(consecutive.get(name) ?? []);
-    const goal = { text: `level: ≤ ${TIE_RATIO} ×`, met: ours.median <= TIE_RATIO * floor.median };
-    rows.push({ ...row, what: `… and Salt's ${name}`, floor, floorIs, goal });
+    const peerRow = { ...row, what: `… and Salt's ${name}`, floor, floorIs };
+    rows.push(name === 'vault' ? withRatioGoal(peerRow, { atMost: GOALS.sqlite }) : peerRow);
   }
   return rows;
 }
@@ -126,7 +122,7 @@ function buildMongoRow({ consecutive }: Timings, vault: PeerModule | undefined):
     return { ...row, note: 'vault is unavailable on this machine' };
   return withRatioGoal(
     { ...row, floor: computeSpread(vaultTimes), floorIs: vault.is },
-    { atMost: MONGO_GOAL },
+    { atMost: GOALS.mongo },
   );
 }
 

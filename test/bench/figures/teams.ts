@@ -13,7 +13,7 @@ import type { Mutation } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { type BenchFigure, type BenchRow, withRatioGoal } from '../figure.ts';
-import { interleaveCalls, interleaveTrials, type Spread } from '../measure.ts';
+import { interleaveCalls, interleaveTrials, toMs } from '../measure.ts';
 import { type BenchStack, NO_RATE_LIMIT, startBenchStack } from '../support/bench-stack.ts';
 import { getFillerMinionId, openBenchStore } from '../support/fill-store.ts';
 
@@ -71,10 +71,6 @@ export const teamsFigure: BenchFigure = {
     return [...rows, { ...row, what: `pillar access, ${among}`, ours: ms, goal }];
   },
 };
-
-function toMs({ min, median, max, runs }: Spread): Spread {
-  return { min: 1000 / max, median: 1000 / median, max: 1000 / min, runs };
-}
 
 async function send<T>(api: ApiClient, method: string, route: string, body?: object): Promise<T> {
   return toPlain((await api.call(method, route, body && fromPlain(body))).value ?? null) as T;

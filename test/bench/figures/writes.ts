@@ -8,7 +8,7 @@ import { tempDir } from '@colonnade/test-support/temp';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
-import { interleaveTrials, runLoad, type Spread } from '../measure.ts';
+import { interleaveTrials, runLoad, type Spread, toMs } from '../measure.ts';
 import {
   type BenchStack,
   createUniquePillar,
@@ -24,7 +24,8 @@ const BAO_LABEL = "OpenBao's KV version 2, with Raft and a file audit";
 const VALUE = 'x'.repeat(200);
 const MAX_CONCURRENCY = 64;
 const CONCURRENCIES = [1, MAX_CONCURRENCY];
-const GOAL = { atLeast: 0.6 };
+/** The most time that a secret may take, as a multiple of OpenBao's. */
+const GOALS = { alone: 1.5, concurrent: 1.3 };
 /** V8 keeps optimizing for the first few thousand writes, but real services run for weeks. */
 const WARM_UP_MS = 10_000;
 
@@ -87,8 +88,13 @@ async function measureSecrets(bench: BenchStack, { repeats, trialMs }: BenchOpti
       theirs: () => withCpuTime(baoPids, () => runLoad(load, writeToOpenBao)),
     });
     const what = `secrets written over HTTP, ${concurrency} at once`;
-    const rates = { ours: ours.perSecond as Spread, floor: theirs.perSecond as Spread, floorIs: BAO_LABEL };
-    rows.push(withRatioGoal({ what, unit: '/s', better: 'higher', ...rates }, GOAL), {
+    const times = {
+      ours: toMs(ours.perSecond as Spread),
+      floor: toMs(theirs.perSecond as Spread),
+      floorIs: BAO_LABEL,
+    };
+    const atMost = concurrency === 1 ? GOALS.alone : GOALS.concurrent;
+    rows.push(withRatioGoal({ what, unit: 'ms per secret', better: 'lower', ...times }, { atMost }), {
       what: `${what}, processor time`,
       unit: 'µs',
       better: 'lower',

@@ -12,6 +12,7 @@ import {
   type MasterCredentials,
   registerMaster,
   type Stack,
+  type StackOptions,
   startStack,
 } from '@colonnade/embedded';
 import { generateDatabaseName } from '@colonnade/test-support/mongo';
@@ -47,13 +48,13 @@ export type BenchStack = AsyncDisposable & {
 
 /**
  * Starts a complete Colonnade with its default durability: records and events are synced before they are acknowledged.
- * @param start another release's `startStack`, to run that release instead
+ * @param stackOptions overrides, such as a port for the exchange
  */
 export async function startBenchStack(
   store: BenchStore,
   mergers = 1,
   extraEnv: Readonly<Record<string, string>> = {},
-  start = startStack,
+  stackOptions: Partial<StackOptions> = {},
 ): Promise<BenchStack> {
   const resources = new AsyncDisposableStack();
   try {
@@ -68,7 +69,7 @@ export async function startBenchStack(
     // Lift the per-master rate limit, because a single master generates all of the load here.
     env.KMS_OPENS_PER_SECOND = '1000000';
     Object.assign(env, extraEnv);
-    const stack = resources.use(await start({ dir, report: () => {}, mergers, env }));
+    const stack = resources.use(await startStack({ dir, report: () => {}, mergers, env, ...stackOptions }));
     const api = createApiClient(stack.api.url, stack.secrets.adminToken);
     const connect = (credentials: MasterCredentials, overrides: Partial<BridgeClientOptions>) => {
       const { redisUser: username, redisPassword: password, master, token } = credentials;

@@ -69,10 +69,9 @@ export async function timeExternalPillars(
   };
 }
 
-/** Installs Salt, and the module of the checkout or release in `root`. */
+/** Installs Salt and Colonnade's module. */
 export async function prepareSalt(
   dir: string,
-  root: string,
   report: (text: string) => void,
 ): Promise<Python> {
   report('preparing Salt 3008 and the extensions that replace its former modules');
@@ -82,7 +81,7 @@ export async function prepareSalt(
   // Install the libraries separately, because the tests share Salt's virtual environment.
   await run(command, ['-m', 'pip', 'install', '--quiet', '--no-deps', '--target', lib, ...LIBRARIES]);
   // Salt treats paths outside its root directory as relative to it.
-  await cp(path.join(root, 'infra/salt/colonnade_salt'), path.join(dir, 'extmods'), { recursive: true });
+  await cp(path.join(REPO_ROOT, 'infra/salt/colonnade_salt'), path.join(dir, 'extmods'), { recursive: true });
   const version = await run(command, ['-c', 'import salt.version; print(salt.version.__version__)']);
   report(`Salt ${version.stdout.trim()}`);
   // Salt reloads a module on every compile, so let it cache bytecode as a real master would.
