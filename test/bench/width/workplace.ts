@@ -8,6 +8,7 @@ import { getCliPath } from '@colonnade/test-support/bundles';
 import { areGenerationsIdle } from '@colonnade/test-support/generations-idle';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { writeCliEnv } from '../../../packages/embedded/src/cli-env.ts';
+import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
 import type { BenchStack } from '../support/bench-stack.ts';
 import { readProcessCpuUs } from '../support/cpu-time.ts';
 import { type Cost, type MeterTarget, measureCost, sum } from './meter.ts';
@@ -43,7 +44,7 @@ export async function openWorkplace(bench: BenchStack, dir: string, approverToke
   const env: NodeJS.ProcessEnv = {
     PATH: `${dir}/bin:${process.env.PATH}`,
     HOME: dir,
-    COLONNADE_CACHE: process.env.COLONNADE_CACHE,
+    COLONNADE_CACHE: (await ensureBundle()).cache,
     TERM: 'xterm',
     EDITOR: 'sed -i s/goodbye/farewell/',
     DATA: stack.dir,
