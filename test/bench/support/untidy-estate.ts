@@ -203,7 +203,7 @@ function buildSecretRecords({ sites, apps, services }: Shape): object[] {
 }
 
 /** Half of the services follow the estate, and the others follow their neighbor. None collects its events. */
-function buildServices({ services }: Shape): object[] {
+function buildServices({ services }: Shape) {
   return services.map((id, index) => ({
     id,
     types: [{ type: 'order.placed' }],

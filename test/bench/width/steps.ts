@@ -147,8 +147,6 @@ const chapters = {
     'collection set e1 --name Empty',
     'collection set e1 --parent t08',
     ...needing('every inventory', 'collection rule preview e1 --file rule.json'),
-    ...needing('every inventory', 'collection rule set e1 --file rule.json --yes'),
-    'collection rule delete e1 --yes',
     'collection delete e1 --yes',
     "minion add '*' 't07-app1-*' --collection monitoring --dry-run",
     "minion add '*' 't07-app1-*' --collection monitoring --yes",
@@ -161,8 +159,8 @@ const chapters = {
     'master set north --env prod --yes',
     'minion move east t07-newer.example north',
     {
-      line: 'inventory delete north t07-newer.example --yes',
-      prepare: 'colonnade inventory send north t07-newer.example --file inventory.json',
+      line: 'inventory delete north stray.example --yes',
+      prepare: 'colonnade inventory send north stray.example --file inventory.json',
     },
     'minion delete north t07-newer.example --yes',
     'master enrol north',
@@ -280,9 +278,11 @@ const chapters = {
     'generation run --wait',
   ],
   policies: [
-    // Techniques are stored in `base`, which the protection covers.
+    // The protection would hold a new membership rule, and a technique too.
     propose('protection delete prod --yes'),
     APPROVE_AND_APPLY,
+    ...needing('every inventory', 'collection rule set monitoring --file rule.json --yes'),
+    'collection rule delete monitoring --yes',
     {
       line: 'technique write system/banner/1.0 banner --repository policies --yes',
       prepare: 'colonnade technique init --repository policies',
