@@ -38,10 +38,10 @@ export const UNTIDY_SIGN_IN = {
   ),
 };
 
-export function buildSettings(revision: number) {
+function buildSettings() {
   return {
     port: 8000,
-    revision,
+    revision: 0,
     servers: ['a.example', 'b.example'],
     limits: { files: 4096, memory: '512M' },
   };
@@ -216,7 +216,7 @@ function buildNumberedNames(prefix: string, count: number): string[] {
 }
 
 function buildPlainPillars(target: ResolvedTarget, names: readonly string[]): ImportChange[] {
-  const value = fromPlain(buildSettings(0));
+  const value = fromPlain(buildSettings());
   return names.map((name) => ({
     kind: 'pillar.create',
     record: { pid: randomUUID(), ...target, name, value, isSecret: false },
