@@ -70,10 +70,7 @@ export async function timeExternalPillars(
 }
 
 /** Installs Salt and Colonnade's module. */
-export async function prepareSalt(
-  dir: string,
-  report: (text: string) => void,
-): Promise<Python> {
+export async function prepareSalt(dir: string, report: (text: string) => void): Promise<Python> {
   report('preparing Salt 3008 and the extensions that replace its former modules');
   const requirements = await readRequirements(path.join(REPO_ROOT, 'test/salt/requirements-3008.txt'));
   const command = await ensureVenv('salt-3008', requirements);
