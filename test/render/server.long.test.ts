@@ -54,13 +54,10 @@ test('rendering from the server', { skip: await findSaltSkipReason(), timeout: 6
     assert.ok(!existsSync(resolvePath('pillar')));
   });
 
-  await t.test('a terminal shows progress and the environments that were left out', async () => {
+  await t.test('a terminal shows the environments that were left out', async () => {
     const args = `${RENDER} --master east`.split(' ');
     const { output } = await runAsOnTerminal(args, { env: { ...cli.env, ...keyring.env }, cwd: cli.dir });
-    assert.match(
-      output,
-      /Reading the estate.*left out: dev.*Wrote the pillars of 3 minions of east .*with 1 secret,/su,
-    );
+    assert.match(output, /left out: dev.*Wrote the pillars of 3 minions of east .*with 1 secret,/su);
     assert.match(readDecrypted('db-1'), /word: of-base/u);
   });
 

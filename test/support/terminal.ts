@@ -13,7 +13,6 @@ export type CommandContext = { env: NodeJS.ProcessEnv; cwd: string; timeoutMs?: 
 const TIMEOUT_MS = 180_000;
 
 /** The CLI's progress line, from when it is first drawn until it is erased. Only a slow command shows it. */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: it matches an escape sequence
 const ERASED_PROGRESS = /(?:\r\u001b\[K[^\r\n]* \(\d+ s\))+(?:\^C)?\r\u001b\[K/gu;
 
 /**

@@ -12,7 +12,7 @@ export {
 export { createScopeFilter, PILLARENV_POLICIES, type PillarenvPolicy } from './entitlement.ts';
 export { type LayeredPillarKey, resolveMergeStrategy, toLayeredPillarKeys } from './layers.ts';
 export { type LookupResolution, resolveLookup } from './lookups.ts';
-export { type MergedKey, type MergedRecords, mergePillarScopes, mergeScopes } from './merge-scopes.ts';
+export { type MergedKey, type MergedRecords, mergeScopes } from './merge-scopes.ts';
 export {
   assertMigrationKeepsValues,
   describeAmbiguousLookupNames,
@@ -37,6 +37,7 @@ export { buildMinionNameFacts, type MinionNameFacts } from './outlines/resolver-
 export { GENERATED_PLACEHOLDER, isSecretStandIn } from './outlines/stand-ins.ts';
 export { describeStop, isStopActive, listStopReferences } from './outlines/stops.ts';
 export { isCycleOrOverLimit, type MarkerProblem, toResolveError } from './outlines/unresolvable.ts';
+export { mergePillarScopes } from './pillar-scopes.ts';
 export {
   type EstateLookup,
   type MergePlan,

@@ -1,12 +1,4 @@
 import type { PillarRecord } from '@colonnade/contracts/records';
-import {
-  listLookupSecrets,
-  listMentionedLookupNames,
-  listOrdinaryPillars,
-  pickRecords,
-  type Scope,
-  withReferencedNames,
-} from './scope-index.ts';
 
 /** The records for one name in a merged pillar: the winner, and the records it overrode, nearest first. */
 export type MergedKey = { winner: PillarRecord; overrode: readonly PillarRecord[] };
@@ -26,21 +18,6 @@ export function mergeScopes(
       merged.set(record.name, applyRecord(merged.get(record.name), record));
   }
   return merged;
-}
-
-/** Like `mergeScopes`, but leaves out the lookup secrets that cannot affect the pillar. */
-export function mergePillarScopes(
-  pillarenvs: readonly string[],
-  getScope: (pillarenv: string) => Scope,
-): MergedRecords {
-  const scopes = pillarenvs.map(getScope);
-  if (scopes.every((scope) => listLookupSecrets(scope).length === 0))
-    return mergeScopes(pillarenvs, getScope);
-  const names = withReferencedNames(scopes, scopes.flatMap(listMentionedLookupNames));
-  return mergeScopes(pillarenvs, (pillarenv) => {
-    const scope = getScope(pillarenv);
-    return [...listOrdinaryPillars(scope), ...pickRecords(listLookupSecrets(scope), names)];
-  });
 }
 
 function applyRecord(existing: MergedKey | undefined, record: PillarRecord): MergedKey {

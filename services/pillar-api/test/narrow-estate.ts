@@ -29,10 +29,12 @@ export async function openTestEstate() {
   return { store, writerStore, write, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
 
-/** Minions have a dot in their IDs. */
+/** Minions have a dot in their IDs, and no collection has, except the master's secrets. */
 export function toScopeTarget(scope: string) {
   if (scope === 'base' || scope === 'dev') return { ...rootTarget, pillarenv: scope };
-  return scope.includes('.') ? minionTarget(scope, 'm') : collectionTarget(scope, 'ann');
+  return scope.includes('.') && scope !== 'm.secrets'
+    ? minionTarget(scope, 'm')
+    : collectionTarget(scope, 'ann');
 }
 
 /** A value with a marker becomes an outline. */
