@@ -64,6 +64,19 @@ test('the backup changes nothing, has no plain key, and passes a drill after the
   assert.ok(drill.decrypted >= 2 && drill.audit_lines > 0, JSON.stringify(drill));
 });
 
+test("the backup has hook-runner's files themselves, and no links", async () => {
+  const list = (backup: string) => operator.run(`tar -tvzf ${backup}/hook-runner.tar.gz`);
+  const members = await list('backup');
+  assert.match(members, /^-.* \.\/state\/share\/\S+\/rules\/pillar\.json$/mu);
+  assert.doesNotMatch(members, /^l/mu);
+  await operator.run(`cp -a ${TRIAL_DATA} linked; echo text >target
+ln -s "$PWD/target" linked/hooks/whole; ln -s missing linked/hooks/broken
+colonnade backup create linked-backup --data linked`);
+  const linkedMembers = await list('linked-backup');
+  assert.match(linkedMembers, /^-.* \.\/state\/whole$/mu);
+  assert.doesNotMatch(linkedMembers, /broken/u);
+});
+
 async function readEstate(dir: string): Promise<TrialEstate> {
   await using source = await openSqliteSource(path.join(dir, 'estate.db'));
   const tables: Record<string, readonly object[]> = {};

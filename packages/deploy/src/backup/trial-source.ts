@@ -1,8 +1,8 @@
-// Saves the data folder of `colonnade start` as an ordinary backup. Only copies of its files are opened.
+// Saves the data folder of `colonnade start` as an ordinary backup. Only copies of its databases are opened.
 
 import { createSecretKey } from 'node:crypto';
 import { existsSync, globSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { cp, mkdir, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readdir, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { connectBus, createUserNkey } from '@colonnade/bus';
 import { ColonnadeError, LIMITS, parseApiTokenId, SEALED_ONLY_FILE } from '@colonnade/contracts';
@@ -11,6 +11,7 @@ import { lockFolder } from '@colonnade/embedded';
 import { findNatsServer, startNats } from '@colonnade/embedded/servers';
 import { copyStore } from '@colonnade/estate-store';
 import { moveToStream, toRootKey } from '@colonnade/keyring';
+import { createProgress } from '@colonnade/service-kit/progress';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import { MAX_FILE_BYTES } from '../config/nats.ts';
@@ -90,10 +91,20 @@ async function saveData(trial: Trial, dir: string): Promise<void> {
   await saveServerStreams(trial, binary, 'nats', dir);
   if (existsSync(path.join(dataDir, 'exchange'))) await saveServerStreams(trial, binary, 'exchange', dir);
   print('copying the audit log and the hooks');
-  const pack = (folder: string, file: string) =>
-    saveOutput(startTar(trial, '-czf', '-', '-C', folder, '.'), path.join(dir, file));
-  await pack(path.join(dataDir, 'audit'), PRIMARY_LOG_ARCHIVE);
-  await pack(await assembleHookRunnerFolder(trial), HOOKS_ARCHIVE);
+  const pack = (flags: string, folder: string, file: string) =>
+    saveOutput(startTar(trial, flags, '-', '-C', folder, '.'), path.join(dir, file));
+  await pack('-czf', path.join(dataDir, 'audit'), PRIMARY_LOG_ARCHIVE);
+  await pack('-czhf', await assembleHookRunnerFolder(trial), HOOKS_ARCHIVE);
+}
+
+/**
+ * Makes a folder appear elsewhere for `tar -h`, without copying its files. A folder that has symlinks is copied after
+ * all, because tar fails on a broken one.
+ */
+async function linkIfPresent(from: string, to: string): Promise<void> {
+  if (!existsSync(from)) return;
+  const entries = await readdir(from, { recursive: true, withFileTypes: true });
+  await (entries.some((entry) => entry.isSymbolicLink()) ? copyIfPresent(from, to) : symlink(from, to));
 }
 
 /** Follows symlinks, because their targets won't exist on a host. */
@@ -123,8 +134,12 @@ accounts { ${account} { jetstream: enabled, users: [{ nkey: ${publicKey} }] } }\
   const nats = await connect({ servers: child.url, authenticator: nkeyAuthenticator(Buffer.from(seed)) });
   try {
     const { streams } = await jetstreamManager(nats);
-    for (const { config, created } of await Array.fromAsync(streams.list()))
+    const infos = await Array.fromAsync(streams.list());
+    using progress = createProgress();
+    for (const [index, { config, created }] of infos.entries()) {
+      progress.update(`Copying stream ${index + 1} of ${infos.length}`);
       await saveStream(nats, config.name, created, dir);
+    }
   } finally {
     await nats.close();
   }
@@ -154,7 +169,7 @@ async function assembleHookRunnerFolder({ dataDir, workDir }: Trial): Promise<st
   const folder = path.join(workDir, 'hook-runner');
   const hooksDir = path.join(folder, HOOKS_DIR_NAME);
   await mkdir(folder, { mode: 0o700 });
-  await copyIfPresent(path.join(dataDir, 'hooks'), path.join(folder, 'state'));
+  await linkIfPresent(path.join(dataDir, 'hooks'), path.join(folder, 'state'));
   await copyIfPresent(path.join(dataDir, HOOKS_DIR_NAME), hooksDir);
   const lines = globSync('**', { cwd: hooksDir })
     .filter((name) => !SHIPPED_EXAMPLE_PATTERN.test(name) && !PILLAR_REFRESH_HOOK_PATHS.includes(name))
