@@ -12,7 +12,7 @@ export const STORM = { masters: 50, workers: 5, minions: 10_000 };
 const SINK_FLUSH_MS = 2000;
 
 /**
- * Starts measuring the cost of a storm against one merger.
+ * Starts measuring the cost of a storm against one merger, in a stack that has an exchange.
  * @returns a function to call with the storm's duration in seconds once it is over
  */
 export function measureCosts(
@@ -52,7 +52,12 @@ export function measureCosts(
     );
     const cpuRow = buildSumRow('processor time a minion', 'µs', cpuUsage);
     if (cache === 'warm') {
-      const memory = Object.entries({ ...servers, 'pillar-api': stack.api.pid }).map(
+      const others = {
+        'pillar-api': stack.api.pid,
+        'hook-runner': stack.hooks.pid,
+        exchange: stack.exchange?.pid ?? 0,
+      };
+      const memory = Object.entries({ ...servers, ...others }).map(
         async ([name, pid]) => [name, await readResidentMiB(pid)] as const,
       );
       return [cpuRow, buildSumRow('memory', 'MiB', await Promise.all(memory))];

@@ -15,6 +15,6 @@ try {
   );
   process.stdout.write(tables);
 } catch (error) {
-  process.stderr.write(`${(error as Error).message}. Run "npm run bench -- storm capacity" first.\n`);
+  process.stderr.write(`${(error as Error).message}. Run "npm run bench -- storm capacity width" first.\n`);
   process.exitCode = 1;
 }

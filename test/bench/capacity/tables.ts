@@ -25,7 +25,7 @@ const buildStages = (costs: BenchRow, counts: Record<string, number>): RebootSce
 
 /**
  * Renders the tables in docs/operate/capacity.md.
- * @throws Error if `storm` or `capacity` was not measured
+ * @throws Error if `storm`, `capacity` or `width` was not measured
  */
 export function renderCapacity({ machine, figures }: BenchResults): string {
   const find: FindRow = (pattern) => {
@@ -35,7 +35,10 @@ export function renderCapacity({ machine, figures }: BenchResults): string {
     if (row === undefined) throw new Error(`no figure matches ${pattern}`);
     return row;
   };
-  const plans = SIZES.map((minions) => planCapacity(minions, find));
+  const peaks = (figures.width ?? []).filter(({ what }) => what.startsWith('SQLite, memory:'));
+  if (peaks.length === 0) throw new Error('the peak memory was not measured');
+  const peakMib = Math.max(...peaks.map(({ ours }) => ours.median));
+  const plans = SIZES.map((minions) => planCapacity(minions, find, peakMib));
   return [
     renderTable(
       ['minions', ...SIZES.map(formatNumber)],
@@ -49,7 +52,8 @@ export function renderCapacity({ machine, figures }: BenchResults): string {
   ].join('\n\n');
 }
 
-function planCapacity(minions: number, find: FindRow): Record<string, string> {
+/** @param peakMib the most that all processes used at once in the untidy estate, which has as many minions as a storm */
+function planCapacity(minions: number, find: FindRow, peakMib: number): Record<string, string> {
   const costs = find(/^cold storm: processor/u);
   const memory = find(/^warm storm: memory/u);
   const workers = minions / MINIONS_PER_WORKER;
@@ -69,7 +73,8 @@ function planCapacity(minions: number, find: FindRow): Record<string, string> {
   return {
     'pillar-merger, crypto-kms': Object.values(counts).join(', '),
     cores: String(machine.cores),
-    memory: formatSize(mib),
+    'memory for the reboot': formatSize(mib),
+    'memory at its peak': minions === STORM.minions ? formatSize(Math.max(mib, peakMib)) : 'not measured',
     'SQLite store': formatSize((minions * PILLARS_PER_MINION * find(/^sqlite.*disk/u).ours.median) / 1024),
     'reboot takes': `${formatNumber(seconds)} s`,
     'merges a second': formatNumber(minions / seconds),
