@@ -19,16 +19,17 @@ export function serializePolicy({ pillar, secrets, sources, provenance }: Compil
   digest: string;
 } {
   const sealed = new Set(secrets);
-  let text = '';
+  // Joined rather than appended, because V8 keeps an appended string as a tree, which is many times as large.
+  const members: string[] = [];
   let content = '';
   for (const member of listCanonicalMembers(pillar as Pillar)) {
     const { name } = member;
     const isSecret = sealed.has(name);
-    const key = `${text === '' ? '' : ','}${stringifyCanonical(name)}:`;
+    const key = `${members.length === 0 ? '' : ','}${stringifyCanonical(name)}:`;
     const comparableText = isSecret
       ? stringifyCanonical(extractCiphertext((pillar as Pillar)[name] as Value))
       : member.text;
-    text += key + member.text;
+    members.push(key + member.text);
     content += `${key}[${isSecret},${comparableText}]`;
   }
   if (sources !== undefined) content += stringifyCanonical(sources);
@@ -37,7 +38,7 @@ export function serializePolicy({ pillar, secrets, sources, provenance }: Compil
       provenance.scopes.map(({ pillarenv, digests }) => [pillarenv, digests]),
       provenance.signature,
     ]);
-  return { text: `{${text}}\n`, digest: hash('sha256', `{${content}}`) };
+  return { text: ['{', ...members, '}\n'].join(''), digest: hash('sha256', `{${content}}`) };
 }
 
 /** A digest of only what hooks see. Unlike that of `serializePolicy`, it ignores the sources, which a rewrap changes. */

@@ -27,7 +27,13 @@ import {
   toResolveError,
   withPolicies,
 } from '@colonnade/merge';
-import { stringifyCanonical, type Value, type ValueObject } from '@colonnade/value';
+import {
+  attachRawJson,
+  stringifyCanonical,
+  stringifyOrdered,
+  type Value,
+  type ValueObject,
+} from '@colonnade/value';
 import type { z } from 'zod';
 import type { EstateCache } from './estate-cache.ts';
 import type { CachedView } from './estate-view.ts';
@@ -161,9 +167,11 @@ function buildSizedItem(
     result.provenance = buildProvenance(minion, result, merged, view.generationKey(minion.master));
   // Measure the result rather than the records, because the records include directives that this minion's rules don't
   // use.
-  if (servesGeneration || hasPolicyDefinitions(merged) || keys.some(hasOutlineLayer))
-    bytes += Buffer.byteLength(stringifyCanonical(result as Value));
-  else {
+  if (servesGeneration || hasPolicyDefinitions(merged) || keys.some(hasOutlineLayer)) {
+    // The response reuses this text, so the pillar is serialized only once.
+    attachRawJson(compiled.pillar, stringifyOrdered(compiled.pillar));
+    bytes += Buffer.byteLength(stringifyOrdered(result as Value));
+  } else {
     bytes += Buffer.byteLength(JSON.stringify(collections));
     for (const record of keys.flatMap(({ layers }) => layers)) bytes += measureRecordBytes(record);
   }

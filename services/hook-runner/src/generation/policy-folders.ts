@@ -162,12 +162,16 @@ async function removePolicies(folder: string): Promise<void> {
  */
 export async function purgePlaintextArchive({ archive }: PolicyFolders, text: string): Promise<void> {
   if (!text.includes('"$enc":')) return;
-  const archivedPolicy = await readPolicy(archive).catch(() => undefined);
-  if (archivedPolicy === undefined) return;
-  const currentEntries = Object.entries(parseValue(text) as ValueObject);
-  if (currentEntries.some(([name, value]) => isNewlySealed(archivedPolicy[name], value)))
+  const archived = await readFile(path.join(archive, POLICY_FILE), 'utf8')
+    .then(parseShape)
+    .catch(() => undefined);
+  if (archived === undefined) return;
+  if ([...parseShape(text)].some(([name, value]) => isNewlySealed(archived.get(name), value)))
     await rm(archive, { recursive: true, force: true });
 }
+
+/** Several times faster than `parseValue`, but loses the types and digits of numbers. */
+const parseShape = (text: string) => new Map<string, Value>(Object.entries(JSON.parse(text)));
 
 /** Completes an interrupted swap, and discards new policies that were never approved. */
 export async function repairInterruptedSwap({ current, next, archive }: PolicyFolders): Promise<void> {
