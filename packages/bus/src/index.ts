@@ -15,7 +15,7 @@ export { type ConsumeOptions, type ConsumerState, DONE_VERDICT, type MessageVerd
 export type { MessageTask } from './consume-window.ts';
 export type { ProcessPlacement } from './deploy-metadata.ts';
 export type { ExchangeClientIdentity, IncomingPublication } from './exchange/clients.ts';
-export { INBOX_STREAM_PREFIX, renderExchangeAccounts } from './exchange/config.ts';
+export { EXCHANGE_GOGC, INBOX_STREAM_PREFIX, renderExchangeAccounts } from './exchange/config.ts';
 export { type ConnectedExchange, connectExchange, type Inbox } from './exchange/exchange.ts';
 export { type InboxEvent, parseReceiptSeq, pickFirstInboxSeq } from './exchange/inbox.ts';
 export type { FailedEventKind } from './exchange/inbox-dead-letters.ts';

@@ -385,7 +385,8 @@ test('in Kubernetes, instances sets replicas and the minimum of an autoscaler', 
   const secrets = parseAllDocuments(read('secrets.yaml')).map((document) => document.toJS());
   const readSecretFile = (name: string, file: string) =>
     String(Buffer.from(secrets.find(({ metadata }) => metadata.name.startsWith(name)).data[file], 'base64'));
-  assert.match(readSecretFile('crypto-kms', '0.start'), /^exec node/mu);
+  assert.match(readSecretFile('crypto-kms', '0.start'), /^exec node --heap-growing-percent=\d+ lib/mu);
+  assert.match(readSecretFile('exchange', '0.start'), /^export GOGC=/mu);
   assert.match(readSecretFile('hook-runner', '0.start'), /HOOKS_FAILOVER=standby/u);
   assert.deepEqual(
     (await createSite(t, readSecretFile('operator', 'colonnade.yaml'))).config.instances,

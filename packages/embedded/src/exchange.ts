@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { renderExchangeAccounts } from '@colonnade/bus';
+import { EXCHANGE_GOGC, renderExchangeAccounts } from '@colonnade/bus';
 import { writeSecret } from './secrets.ts';
 import type { HeldPort } from './servers/hold-port.ts';
 import { startNats } from './servers/index.ts';
@@ -33,6 +33,7 @@ export async function startExchangeNatsServer(
     binary,
     dir: path.join(dir, 'exchange'),
     configText,
+    env: { GOGC: EXCHANGE_GOGC, ...process.env },
     port: await releasePort(heldPort),
     report,
     hasMonitor,

@@ -3,7 +3,7 @@ import { stat } from 'node:fs/promises';
 import { text as readText } from 'node:stream/consumers';
 import { sendHttpRequest } from '@colonnade/api-client';
 import type { BusUser } from '@colonnade/contracts';
-import { getProgramPath, type ProgramName } from '@colonnade/service-kit/programs';
+import { getProgramPath, listV8Options, type ProgramName } from '@colonnade/service-kit/programs';
 import { startChild } from './servers/child.ts';
 import { findFreePort } from './servers/free-port.ts';
 import { createRestartableServer, type RunningServer, waitUntilReady } from './servers/supervise.ts';
@@ -38,7 +38,7 @@ export async function startService(options: ServiceOptions): Promise<ServiceProc
     );
     const child = await startChild({
       command: process.execPath,
-      args: [options.main ?? getProgramPath(name)],
+      args: [...listV8Options(name), options.main ?? getProgramPath(name)],
       logFile,
       env: { ...getInheritedEnv(), ...options.env, [portVariable]: port },
     });

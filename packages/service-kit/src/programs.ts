@@ -37,6 +37,15 @@ export function getProgramPath(name: ProgramName): string {
   return path.join(PACKAGE_ROOT, wantsBundle ? getBundlePath(name) : PROGRAMS[name]);
 }
 
+/**
+ * V8's options for a service. By default, a heap grows to four times its live objects before it is collected. These
+ * options only make V8 collect sooner, so unlike a limit they can't make a large estate run out of memory.
+ */
+export function listV8Options(name: ProgramName): string[] {
+  // A small young generation slows down requests, but nobody waits for hook-runner's.
+  return ['--heap-growing-percent=50', ...(name === 'hook-runner' ? ['--max-semi-space-size=16'] : [])];
+}
+
 /** Whether the full package is installed. The CLI is also distributed as a single file. */
 export const hasFullPackage = (): boolean => existsSync(getProgramPath('pillar-api'));
 

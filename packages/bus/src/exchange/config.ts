@@ -6,6 +6,11 @@ import { createJwtIssuer, deriveExchangeUserKey, type InternalAccount } from './
 export const OUTSIDE_ACCOUNT = 'OUTSIDE';
 export const INBOX_STREAM_PREFIX = 'INBOX_';
 export const EXCHANGE_MAX_PAYLOAD_BYTES = 1024 * 1024;
+/**
+ * How far, in percent, the exchange's heap grows before it is collected. Every inbox that is being filled holds buffers,
+ * and Go's default doubles them. Unlike `GOMEMLIMIT`, this suits any number of inboxes.
+ */
+export const EXCHANGE_GOGC = '25';
 export const LOGIN_SUBJECT = '$SYS.REQ.USER.AUTH';
 export const CONNECTIONS_SUBJECT = `$SYS.REQ.ACCOUNT.${OUTSIDE_ACCOUNT}.CONNZ`;
 

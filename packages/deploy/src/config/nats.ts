@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import {
+  EXCHANGE_GOGC,
   EXCHANGE_PING_CONFIG,
   renderExchangeAccounts,
   renderNatsConfig,
@@ -116,6 +117,11 @@ ${renderExchangeAccounts(site.secrets.get('exchange-key'))}`;
   return buildServerFiles(site, 'exchange', host, config);
 }
 
+/** The lines of a start script that set Go's options, unless the environment has its own. */
+export function renderGoExports(part: NatsPart): string {
+  return part === 'exchange' ? `export GOGC=\${GOGC:-${EXCHANGE_GOGC}}\n` : '';
+}
+
 /** Adds TLS and routes. Routes require a certificate from their own CA, plus the cluster's password. */
 function buildServerFiles(site: Installation, part: NatsPart, host: string, serverConfig: string): FileMap {
   const { config } = site;
@@ -130,7 +136,7 @@ function buildServerFiles(site: Installation, part: NatsPart, host: string, serv
   ];
   const files = {
     ...ensureCertificate(site, `${part}-${host}`, names),
-    start: `${renderPathExport(site, host, 'nats-server')}exec nats-server -c ${dir}/nats.conf\n`,
+    start: `${renderGoExports(part)}${renderPathExport(site, host, 'nats-server')}exec nats-server -c ${dir}/nats.conf\n`,
     'nats.conf': `${serverConfig}tls { cert_file: "${dir}/tls.crt", key_file: "${dir}/tls.key", timeout: 10 }
 http: "${config.kubernetes ? '0.0.0.0' : '127.0.0.1'}:${site.ports[`${part}Monitor`]}"
 ${site.isCluster ? renderClusterConfig(site, part, host) : ''}`,

@@ -1,6 +1,6 @@
 import { ColonnadeError, shellQuote } from '@colonnade/contracts';
 import { HOST_NATS_RESTARTS_FILE } from '@colonnade/contracts/host-folder';
-import { getBundlePath } from '@colonnade/service-kit/programs';
+import { getBundlePath, listV8Options } from '@colonnade/service-kit/programs';
 import {
   BRIDGE_KEY_FILE,
   buildBridgeKeySettings,
@@ -111,7 +111,8 @@ export function buildServiceFiles(
   if (isPod) lines.push(buildPodRoleScript(site, service));
   if (hooks) lines.push(hooks.script);
   if (service === 'crypto-kms' && isFirst) lines.push(isPod ? POD_INIT_KEYS_SCRIPT : INIT_KEYS_SCRIPT);
-  return { ...files, start: `${lines.join('')}exec node ${getBundlePath(service)}\n` };
+  lines.push(`exec node ${listV8Options(service).join(' ')} ${getBundlePath(service)}\n`);
+  return { ...files, start: lines.join('') };
 }
 
 function suggestAlternative(setting: string): string {

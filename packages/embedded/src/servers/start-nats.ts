@@ -18,6 +18,8 @@ export type NatsOptions = {
   port?: number;
   /** Receives progress messages if the server is slow to start. */
   report?: ReportProgress;
+  /** Defaults to this process's environment. */
+  env?: NodeJS.ProcessEnv;
   /** Defaults to SIGTERM. */
   stopSignal?: StopSignal;
   /** Also serves the monitoring endpoints, on any free port. */
@@ -59,7 +61,7 @@ export async function startNats(options: NatsOptions): Promise<NatsServer> {
 }
 
 async function launch(
-  { binary, dir, report, stopSignal, hasMonitor }: NatsOptions,
+  { binary, dir, env = process.env, report, stopSignal, hasMonitor }: NatsOptions,
   storeDir: string,
   requestedPort: number,
 ) {
@@ -75,6 +77,7 @@ async function launch(
       ...store,
       ...(hasMonitor ? ['--http_port', '-1'] : []),
     ],
+    env,
     logFile,
     stopSignal,
   });

@@ -7,6 +7,7 @@ import {
 } from '../../installation.ts';
 import { getConfigDir, type NatsPart } from '../../parts.ts';
 import type { FileMap } from '../../text.ts';
+import { renderGoExports } from '../nats.ts';
 
 /** The scripts with which a nats-server's pod starts, stops and answers its liveness probe. */
 export function buildNatsScripts(site: Installation, part: NatsPart, host: string): FileMap {
@@ -20,7 +21,7 @@ export function buildNatsScripts(site: Installation, part: NatsPart, host: strin
     { index: hosts.indexOf(host), members: hosts.length },
   );
   const scripts = buildStartAndStop(site, part);
-  return { ...scripts, start: onStart + scripts.start, alive: probe };
+  return { ...scripts, start: renderGoExports(part) + onStart + scripts.start, alive: probe };
 }
 
 function buildStartAndStop(site: Installation, part: NatsPart): FileMap {
