@@ -169,8 +169,10 @@ function buildSizedItem(
   // use.
   if (servesGeneration || hasPolicyDefinitions(merged) || keys.some(hasOutlineLayer)) {
     // The response reuses this text, so the pillar is serialized only once.
-    attachRawJson(compiled.pillar, stringifyOrdered(compiled.pillar));
-    bytes += Buffer.byteLength(stringifyOrdered(result as Value));
+    const json = stringifyOrdered(compiled.pillar);
+    attachRawJson(compiled.pillar, json);
+    bytes +=
+      Buffer.byteLength(json) + Buffer.byteLength(stringifyOrdered({ ...result, pillar: {} } as Value));
   } else {
     bytes += Buffer.byteLength(JSON.stringify(collections));
     for (const record of keys.flatMap(({ layers }) => layers)) bytes += measureRecordBytes(record);
