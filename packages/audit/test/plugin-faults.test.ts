@@ -39,6 +39,11 @@ function addRoutes(app: FastifyInstance): void {
     return 'the answer';
   };
   app.post('/pillars', handler);
+  app.put('/pillars/:pid', { config: { audit: { startsEarly: true } } }, async (request) => {
+    handled += 1;
+    if (request.headers['x-fail'] !== undefined) throw new ColonnadeError('not_found', 'no such pillar');
+    return 'the answer';
+  });
   app.get('/pillars/:pid', handler);
   app.post('/pillars/:pid/reveal', { config: { audit: { floor: true } } }, handler);
   app.get('/export', { config: { audit: { floor: true } } }, async (_, reply) => {
@@ -83,6 +88,17 @@ describe('while the stream cannot store records', () => {
       ['ResponseComplete', 500, 'refused'],
     );
     assert.equal(app.calls.filter(({ method }) => method === 'rejected').length, 1);
+  });
+
+  test('a handler that starts early runs, but the refusal replaces its result or its error', async () => {
+    await using app = await startTestApp();
+    await withoutStream(async () => {
+      for (const headers of [{}, { 'x-fail': 'yes' }]) {
+        const response = await send(app, 'PUT', '/pillars/p1', headers);
+        assert.equal(((await response.json()) as { code: string }).code, 'audit_unavailable');
+      }
+      assert.equal(handled, 2);
+    });
   });
 
   test('blocking mode continues, and stores the missing records later', async () => {

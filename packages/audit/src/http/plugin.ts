@@ -1,6 +1,7 @@
+import { setImmediate } from 'node:timers/promises';
 import type { ColonnadeError, ObjectRef } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
 import type { z } from 'zod';
 import type { AuditRecorder } from '../event/auditor.ts';
 import { createAuditBacklog } from '../event/backlog.ts';
@@ -42,11 +43,18 @@ export type RouteAuditOptions = {
    * closes.
    */
   longRunning?: boolean;
+  /**
+   * The handler starts while RequestReceived is being stored, and must await `request.audit.received` before it changes
+   * anything. If the record fails, its error replaces the handler's result.
+   */
+  startsEarly?: boolean;
 };
 
 type RequestState = {
   auditID: string;
   record: RequestRecorder | undefined;
+  /** Resolves once RequestReceived is stored, and rejects if the request must not be carried out. */
+  received?: Promise<void>;
   /** Set for a request that is recorded only if it fails. */
   dropped?: RequestDescription;
   /** Whether the error handler failed too. */
@@ -134,7 +142,10 @@ export function createAuditPlugin(options: AuditPluginOptions): AuditPlugin {
     }
     state.record = begin(request, description, false);
     finishOnClose(state, state.record, reply);
-    await state.record.received();
+    state.received = state.record.received();
+    // While NATS is known to be down, the record fails at once, and the handler would only wait for a timeout.
+    if (request.routeOptions.config.audit?.startsEarly) await Promise.race([state.received, setImmediate()]);
+    else await state.received;
   };
   return {
     begin: beginOnce,
@@ -144,6 +155,7 @@ export function createAuditPlugin(options: AuditPluginOptions): AuditPlugin {
         getAuditState(request);
       });
       app.addHook('preHandler', beginOnce);
+      app.addHook('onRoute', holdEarlyResult);
       app.addHook('onSend', async (request, reply, payload) => {
         const state = getAuditState(request);
         reply.header('audit-id', state.auditID);
@@ -166,6 +178,14 @@ export function createAuditPlugin(options: AuditPluginOptions): AuditPlugin {
     },
     errorHandler: (handler) => wrapErrorHandler(handler),
     [Symbol.asyncDispose]: () => backlog[Symbol.asyncDispose](),
+  };
+}
+
+function holdEarlyResult(route: RouteOptions): void {
+  if (!route.config?.audit?.startsEarly) return;
+  const { handler } = route;
+  route.handler = function held(request, reply) {
+    return Promise.try(() => handler.call(this, request, reply)).finally(() => request.audit?.received);
   };
 }
 

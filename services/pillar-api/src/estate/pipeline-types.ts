@@ -55,8 +55,14 @@ export type Actor = {
   notSecret?: readonly string[] | undefined;
   /**
    * Missing if no user asked for the change. `isReviewable` means that the operation accepts `propose` and `emergency`.
+   * Nothing may be written until `recorded` resolves.
    */
-  request?: { principal: Principal; call: CallContext; isReviewable: boolean };
+  request?: {
+    principal: Principal;
+    call: CallContext;
+    isReviewable: boolean;
+    recorded?: Promise<void> | undefined;
+  };
   /** Set if the caller asked to be told what the write did. It is called once a single pillar has been written. */
   onOutcome?: ((outcome: WriteOutcome) => void) | undefined;
   /** The outcome must not wait for a count of the affected minions. */

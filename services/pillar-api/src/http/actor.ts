@@ -16,7 +16,7 @@ import type { Actor } from '../estate/pipeline-types.ts';
  */
 export function readActor(
   operation: Operation,
-  { query, headers }: Pick<FastifyRequest, 'query' | 'headers'>,
+  { query, headers, audit }: Pick<FastifyRequest, 'query' | 'headers' | 'audit'>,
   principal: Principal,
   call: CallContext,
 ): Actor {
@@ -28,7 +28,7 @@ export function readActor(
     isForGit: mode === 'propose' && (query as { propose: string }).propose === 'git',
     force: isForced({ query }),
     notSecret: readNotSecretGlobs(headers),
-    request: { principal, call, isReviewable },
+    request: { principal, call, isReviewable, recorded: audit?.received },
   };
 }
 

@@ -29,8 +29,9 @@ export function createGatedCommit(
   gate: ApprovalGate,
 ): (change: ChangeRequest, outcome: ChangeEvaluation) => Promise<CommittedWrite> {
   let haveHooksRun = false;
-  return (change, outcome) => {
+  return async (change, outcome) => {
     const { door, actor, bulk, proposal } = change;
+    await actor.request?.recorded;
     const write = async (clearance: ProtectionClearance, extraWrite?: EstateWrite) => {
       await checkDeletionCondition(deps, outcome);
       if (!clearance.isTrial && !haveHooksRun) {

@@ -45,7 +45,7 @@ import { findMinionSlots, findOrphanedValues } from '../generated-values/find-sl
 import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 import { toCreatePreconditionError } from '../http/etag.ts';
 import { type ChangeDraft, createRecordHandlers } from '../http/record-handlers.ts';
-import { type HandlerInput, implement, type Route } from '../http/route.ts';
+import { type HandlerInput, implement, type Route, startEarly } from '../http/route.ts';
 import { assertSecretsStaySecret } from '../pipeline/checks/secrecy.ts';
 import { toLookupSecretContent } from '../secrets/lookup-secret.ts';
 import { findSecretFieldType, revealField } from '../secrets/outlines/reveal.ts';
@@ -60,7 +60,7 @@ import { toPillarView } from './views.ts';
 /** Routes to create, read, update and delete a pillar, compatible with Salt.Box. */
 export function pillarRoutes({ estate, kms, idempotency }: RouteDeps): readonly Route[] {
   const pillars = createPillarHandlers(estate);
-  return [
+  const writes = [
     implement('POST /pillars', async (input) => {
       const { principal, body, conditions } = input;
       checkCreatedBy(body, principal);
@@ -115,6 +115,9 @@ export function pillarRoutes({ estate, kms, idempotency }: RouteDeps): readonly 
         return withValue(pillar, value, isSecret, purgesHistory && content.outline === input.body.outline);
       }),
     ),
+  ];
+  return [
+    ...writes.map(startEarly),
     implement('GET /pillars/:pid', pillars.get),
     implement(
       'DELETE /pillars/:pid',
