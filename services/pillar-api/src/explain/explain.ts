@@ -19,7 +19,8 @@ import { readPastMemberships } from './past-memberships.ts';
 import { openPastView } from './past-view.ts';
 import type { FindPillar, ResolvedPreviewChange } from './preview-changes.ts';
 import type { ExplainGuard } from './team-guard.ts';
-import { maskExplanation } from './team-mask.ts';
+import { listUnreadableNames, maskExplanation } from './team-mask.ts';
+import { predictOmittedLookups } from './unused-lookups.ts';
 
 type ExplainRequest = z.output<typeof mergerExplain.request>;
 type Key = ExplainResponse['keys'][number];
@@ -32,6 +33,7 @@ type Deps = {
     | 'readScopePage'
     | 'getInventory'
     | 'getMaster'
+    | 'getSecretUses'
     | 'getVersion'
     | 'getPillar'
     | 'snapshot'
@@ -43,6 +45,8 @@ type Deps = {
   guard?: ExplainGuard | undefined;
   /** The Salt environment of the file whose lookups to show. Default: `base`. */
   lookupEnv?: string;
+  /** Set if the caller passes the result to `omitUnusedLookups`. */
+  omitsUnused?: boolean;
 };
 /** Resolves a preview's changes against the pillars as they were at the moment being explained. */
 type ResolveChanges = (find: FindPillar) => Promise<readonly ResolvedPreviewChange[]>;
@@ -135,7 +139,7 @@ export async function explainPastPillar(
 }
 
 async function withMerges(
-  { store, guard, lookupEnv: env = BASE_ENV }: Deps,
+  { store, guard, lookupEnv: env = BASE_ENV, omitsUnused }: Deps,
   stored: ExplainResponse,
   changes: readonly ResolvedPreviewChange[],
   request: ExplainRequest,
@@ -151,6 +155,11 @@ async function withMerges(
       await explainMergedKeys(store, explanation, changes, omitValues),
       changes,
       omitValues,
+      async (layered) => {
+        // A team's mask decides how many secrets are left, and so whether they are listed.
+        if (guard) return listUnreadableNames(explanation, guard);
+        return omitsUnused ? await predictOmittedLookups(store, explanation, layered) : new Set();
+      },
     );
     const masked = guard ? await maskExplanation(store, merged, changes, guard) : merged;
     return describeLookupValues(masked, failures, context);

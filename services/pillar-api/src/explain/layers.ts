@@ -1,7 +1,7 @@
 import { ColonnadeError, type ExplainResponse, LIMITS, toIsoTime } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import { toCanonicalBytes } from '@colonnade/value';
-import { readPartialSnapshot } from '../estate/read-snapshot.ts';
+import { readScopesCached } from '../estate/scope-cache.ts';
 import { toDisplayContent, toDisplayValue, toOutlineFields } from '../estate/view-fields.ts';
 
 type Origin = ExplainResponse['keys'][number]['winner'];
@@ -59,8 +59,8 @@ export async function createVersionFinder(store: Store, { keys, clock, at = cloc
   // A scope that supplies no key may hold thousands of unused lookup secrets.
   const origins = keys.flatMap(({ winner, overrode }) => [winner, ...overrode]);
   const scopes = [...new Set(origins.map(({ pillarenv }) => pillarenv))];
-  const snapshot = await readPartialSnapshot(store, { scopes });
-  const pillars = new Map([...snapshot.scopes.values()].flat().map((pillar) => [pillar.pid, pillar]));
+  const current = await readScopesCached(store, scopes);
+  const pillars = new Map([...current.values()].flat().map((pillar) => [pillar.pid, pillar]));
   return async (pid: string): Promise<(PillarRecord & { purged?: boolean }) | undefined> => {
     const pillar = pillars.get(pid);
     if (pillar !== undefined && pillar.tick <= at) return pillar;

@@ -16,6 +16,7 @@ import {
   type LayeredPillarKey,
   listGrainPaths,
 } from '@colonnade/merge';
+import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import { toCanonicalBytes } from '@colonnade/value';
 import { createReferenceTargetLookup, explainOutlineFields } from './fields.ts';
 import { createVersionFinder } from './layers.ts';
@@ -30,6 +31,7 @@ const MAX_PROBLEMS = 200;
 /**
  * Adds `hidden` and `fields` to the keys that have an outline, without decrypting anything. Per-minion generated values
  * appear under their recipes rather than as keys.
+ * @param findUnshown returns the names that the response will leave out, which need no fields
  * @throws ColonnadeError `unavailable` if a record has disappeared | `too_large`
  */
 export async function explainOutlines(
@@ -37,14 +39,17 @@ export async function explainOutlines(
   explanation: ExplainResponse,
   changes: readonly ResolvedPreviewChange[],
   omitValues: boolean,
+  findUnshown: (layered: ReadonlyMap<string, LayeredPillarKey>) => Promise<ReadonlySet<string>>,
 ): Promise<ExplainResponse> {
   if (!explanation.keys.some(({ is_secret }) => is_secret)) return explanation;
   const layered = await readLayers(store, explanation, changes);
   const outlined = [...layered.values()].filter(hasOutlineLayer);
   if (outlined.length === 0) return explanation;
   const find = (name: string) => layered.get(name);
+  const unshown = omitValues ? new Set() : await findUnshown(layered);
   // Resolve visible keys first, so that hidden ones don't use up the limit on added data.
   const names = outlined
+    .filter(({ name }) => !unshown.has(name))
     .toSorted((a, b) => Number(isHiddenKey(a)) - Number(isHiddenKey(b)))
     .map(({ name }) => name);
   const usesGrains = !omitValues && listGrainPaths(outlined).length > 0;
@@ -96,6 +101,7 @@ export async function readLayers(
   const readRecord = await createRecordReader(store, explanation, changes);
   const layered = new Map<string, LayeredPillarKey>();
   for (const { name, merge, winner, overrode } of explanation.keys) {
+    await yieldIfBusy();
     if (name === MERGE_OPTIONS_PILLAR) continue;
     const origins = merge === undefined ? [winner] : [...overrode.toReversed(), winner];
     const layers = await Promise.all(origins.map((origin) => readRecord(name, origin)));

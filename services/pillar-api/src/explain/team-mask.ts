@@ -50,6 +50,13 @@ export async function maskExplanation(
   };
 }
 
+/** Returns the keys that only unreadable scopes supply, which `maskExplanation` drops. */
+export function listUnreadableNames({ keys }: ExplainResponse, { isLookupScope }: ExplainGuard): Set<string> {
+  const isUnreadable = ({ winner, overrode }: Key) =>
+    [winner, ...overrode].every(({ pillarenv }) => isLookupScope(pillarenv));
+  return new Set(keys.filter(isUnreadable).map(({ name }) => name));
+}
+
 function omitOverriddenScopes(key: Key, scopes: ReadonlySet<string>): Key {
   const overrode = key.overrode.filter(({ pillarenv }) => !scopes.has(pillarenv));
   if (overrode.length === key.overrode.length) return key;

@@ -1,6 +1,9 @@
 // A minion can look up every secret of its master, so listing them all would bury its pillar.
+
 import { type ExplainResponse, getLookupName, toLookupPillarName } from '@colonnade/contracts';
 import { type EstateStore, usesEverything } from '@colonnade/estate-store';
+import { isHiddenKey, type LayeredPillarKey } from '@colonnade/merge';
+import { findReferenceTargets, toSharedName } from '../effects/reference-graph.ts';
 import { isLookupKey } from './lookup-values.ts';
 
 type Key = ExplainResponse['keys'][number];
@@ -26,10 +29,44 @@ export async function omitUnusedLookups(
   return { ...explanation, keys, lookups: { ...lookups, failing, omitted, are_unused: isKnown } };
 }
 
+/** Returns names that `omitUnusedLookups` is certain to leave out, judging by layers that are not resolved yet. */
+export async function predictOmittedLookups(
+  store: Pick<EstateStore, 'getSecretUses'>,
+  { master, minion_id: id, keys }: ExplainResponse,
+  layered: ReadonlyMap<string, LayeredPillarKey>,
+): Promise<Set<string>> {
+  if (keys.length <= MAX_UNKNOWN_LISTED) return new Set();
+  const isOmittable = (key: Key) => {
+    const layers = layered.get(key.name);
+    return (
+      getLookupName(key.name) !== undefined &&
+      layers !== undefined &&
+      isHiddenKey(layers) &&
+      !isPreviewed(key)
+    );
+  };
+  const [use] = await store.getSecretUses([{ master, id }]);
+  const bySharedName = Map.groupBy(keys, ({ name }) => toSharedName(name));
+  const neededNames = new Set([
+    ...(use?.lookups ?? []).map(({ name }) => toLookupPillarName({ name })),
+    ...keys.filter((key) => !isOmittable(key)).map(({ name }) => toSharedName(name)),
+  ]);
+  // The loop also visits the names that it adds.
+  for (const name of neededNames)
+    for (const key of bySharedName.get(name) ?? [])
+      for (const layer of layered.get(key.name)?.layers ?? [])
+        for (const target of findReferenceTargets(layer) ?? []) neededNames.add(toSharedName(target));
+  const unneeded = [...bySharedName].filter(([name]) => !neededNames.has(name));
+  if (unneeded.length <= MAX_UNKNOWN_LISTED) return new Set();
+  return new Set(unneeded.flatMap(([, values]) => values.map(({ name }) => name)));
+}
+
+function isPreviewed({ winner, overrode }: Key): boolean {
+  return [winner, ...overrode].some(({ change }) => change !== undefined);
+}
+
 /** Returns the minion's pillars, its lookups, the previewed secrets, and all that these refer to. */
 function findNeededNames(keys: readonly Key[], usedNames: readonly string[]): Set<string> {
-  const isPreviewed = ({ winner, overrode }: Key) =>
-    [winner, ...overrode].some(({ change }) => change !== undefined);
   const byName = new Map(keys.map((key) => [key.name, key]));
   const names = new Set([
     ...usedNames.map((name) => toLookupPillarName({ name })),

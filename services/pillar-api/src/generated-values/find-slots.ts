@@ -19,6 +19,7 @@ import {
 import { indexCollections } from '../estate/collection-index.ts';
 import { iterateRows } from '../estate/estate.ts';
 import { readPartialSnapshot } from '../estate/read-snapshot.ts';
+import { readScopesCached } from '../estate/scope-cache.ts';
 import type { MinionKey } from '../minions/reach.ts';
 import {
   buildMinionSlot,
@@ -26,6 +27,7 @@ import {
   type GeneratedSlot,
   isMinionGeneratedPillar,
   listRecipeSources,
+  type RecipeSource,
 } from './slots.ts';
 
 type Store = Pick<
@@ -136,8 +138,14 @@ async function createSlotFinder(store: Store) {
     const unread = [...new Set(entries.flatMap(({ views }) => views.flat()))].filter(
       (scope) => !scopes.has(scope),
     );
-    const snapshot = await readPartialSnapshot(store, { scopes: unread });
-    for (const scope of unread) scopes.set(scope, indexScope(snapshot.scopes.get(scope) ?? []));
+    const ownScopes = new Set(minions.map(({ id, master }) => minionEnv(id, master)));
+    const { own = [], shared = [] } = Object.groupBy(unread, (scope) =>
+      ownScopes.has(scope) ? 'own' : 'shared',
+    );
+    // A minion's values are written back, so they must not come from the cache.
+    const ownRead = await readPartialSnapshot(store, { scopes: own });
+    const sharedRead = shared.length === 0 ? [] : await readScopesCached(store, shared);
+    for (const [scope, pillars] of [...ownRead.scopes, ...sharedRead]) scopes.set(scope, indexScope(pillars));
     return entries.flatMap(({ minion, views }) => {
       const ownScope = minionEnv(minion.id, minion.master);
       const sources = [...new Set(views.flat())].flatMap((scope) => scopes.get(scope)?.sources ?? []);
@@ -168,11 +176,13 @@ async function createSlotFinder(store: Store) {
   };
 }
 
+const sourcesByScope = new WeakMap<readonly PillarRecord[], RecipeSource[]>();
+
 function indexScope(pillars: readonly PillarRecord[]) {
-  return {
-    pillars,
-    sources: pillars.flatMap(listRecipeSources).filter(({ recipe }) => recipe.per === 'minion'),
-  };
+  const sources = sourcesByScope.getOrInsertComputed(pillars, () =>
+    pillars.flatMap(listRecipeSources).filter(({ recipe }) => recipe.per === 'minion'),
+  );
+  return { pillars, sources };
 }
 
 /** Returns the names that lookups of these slots' recipes refer to. Only a minion's own lookup creates such a value. */

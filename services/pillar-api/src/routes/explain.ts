@@ -46,6 +46,7 @@ export function explainRoutes({ estate, bus, kms }: RouteDeps): readonly Route[]
         bus,
         call,
         guard: await createExplainGuard(estate.store, principal, query),
+        omitsUnused: query.lookups !== 'all',
       };
       const moment = at !== undefined && /^\d+$/u.test(at) ? Number(at) : at;
       const explanation = await explainAt(deps, toExplainRequest(query), async () => [], moment);
@@ -59,7 +60,7 @@ export function explainRoutes({ estate, bus, kms }: RouteDeps): readonly Route[]
       if (moved && (at !== undefined || collections || withRules))
         throw createFieldError('moved', 'cannot be combined with at, collections or with_rules');
       const guard = await createExplainGuard(estate.store, principal, rest);
-      const deps = { store: estate.store, bus, call, guard };
+      const deps = { store: estate.store, bus, call, guard, omitsUnused: rest.lookups !== 'all' };
       const movedIds = moved ? [moved.collection_id, moved.parent_id ?? []].flat() : [];
       await guard?.requirePreview(changes, [...(collections ?? []), ...movedIds]);
       const viewer = guard && principal.access;
