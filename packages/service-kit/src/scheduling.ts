@@ -19,6 +19,16 @@ export function yieldIfBusy(): Promise<void> | undefined {
   return undefined;
 }
 
+/** Like `map`, for lists so long that other requests must run in between. */
+export async function mapWithYields<T, R>(items: Iterable<T>, convert: (item: T) => R): Promise<R[]> {
+  const results: R[] = [];
+  for (const item of items) {
+    results.push(convert(item));
+    await yieldIfBusy();
+  }
+  return results;
+}
+
 function endSlice(): void {
   sliceEndMs = undefined;
 }

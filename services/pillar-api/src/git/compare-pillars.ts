@@ -1,6 +1,7 @@
 import { isLookupSecret, isWholeSecret } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { assertValidOutline } from '@colonnade/merge';
+import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import { type Value, valuesEqualWithKeyOrder } from '@colonnade/value';
 import { createMarker, describeFieldPath, getMarkerTag, mapMarkers } from '@colonnade/value/outline';
 import { planRecord } from '../bulk/plan.ts';
@@ -42,6 +43,7 @@ export async function comparePillars(
   const checkPlainValues = createPlainValueCheck(comparison, store);
   const pillarsWithoutFile = new Map(estate.pillars);
   for (const { line, record } of files) {
+    await yieldIfBusy();
     const { scope, name, hidden } = record;
     const moved = moves.pillars.get(toScopedPillarKey(scope, name));
     const previousKey = moved

@@ -13,6 +13,7 @@ import type {
   PillarRecord,
   RepositoryRecord,
 } from '@colonnade/estate-store';
+import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import type { Value, ValueObject } from '@colonnade/value';
 import {
   describeFieldPath,
@@ -122,6 +123,7 @@ export async function tryCompareRecord(
   { line, scope, name }: { line?: number | undefined; scope: FileScope; name?: string },
   compare: () => Promise<void> | void,
 ): Promise<void> {
+  await yieldIfBusy();
   try {
     await compare();
   } catch (error) {

@@ -79,7 +79,7 @@ export async function pullInheritedFiles(
         ({ kind: 'pillar', scope, name: pillar.name, ...toPillarFileForm(pillar) }) as const,
     ),
   ];
-  return encodeFileRecords(records, estate.clock.tick);
+  return await encodeFileRecords(records, estate.clock.tick);
 }
 
 type NeedsCollection = (minion: MinionRecord, collection: string) => boolean;

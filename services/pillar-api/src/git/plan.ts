@@ -14,6 +14,7 @@ import type {
   PillarRecord,
   RepositoryRecord,
 } from '@colonnade/estate-store';
+import { mapWithYields } from '@colonnade/service-kit/scheduling';
 import type { Principal } from '../auth/authenticate.ts';
 import { withNewCollections } from '../auth/new-collections.ts';
 import {
@@ -127,7 +128,7 @@ export async function planFiles(deps: FilesPlanDeps, request: FilesPlanOptions):
       [...estate.collections.values()],
       options.principal.access.estateWide.has('estate:read'),
     );
-  const problems = [...checkStaleness(estate, options), ...findDuplicates(options.records)];
+  const problems = [...checkStaleness(estate, options), ...(await findDuplicates(options.records))];
   const applier = withCreated(getApplier(request));
   const warnings: MergeWarning[] = [];
   const comparison = startComparison(deps, options, estate, { problems, warnings, applier, created });
@@ -368,15 +369,16 @@ function checkStaleness({ clock }: OwnedEstate, { head, repository }: FilesPlanO
   );
 }
 
-function findDuplicates(records: readonly RecordWithLine[]): PlanProblem[] {
+async function findDuplicates(records: readonly RecordWithLine[]): Promise<PlanProblem[]> {
   const seen = new Set<string>();
-  return records.flatMap(({ line, record }): PlanProblem[] => {
+  const problems = await mapWithYields(records, ({ line, record }): PlanProblem[] => {
     const key = getRecordKey(record);
     if (seen.has(key))
       return [{ code: 'invalid', line, detail: `${key.replace(/\n+/u, ': ')} is defined twice` }];
     seen.add(key);
     return [];
   });
+  return problems.flat();
 }
 
 function getRecordKey(record: RecordWithLine['record']): string {

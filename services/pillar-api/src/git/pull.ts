@@ -1,5 +1,6 @@
 import { type EstateFileRecord, encodeOrdered, LIMITS, zEstateFileRecord } from '@colonnade/contracts';
 import { getExplicitCollections, type RepositoryRecord } from '@colonnade/estate-store';
+import { mapWithYields } from '@colonnade/service-kit/scheduling';
 import { getSchemaScope } from '../effects/read-schemas.ts';
 import type { Estate } from '../estate/estate.ts';
 import { toSchemaRequirements } from '../estate/schema-form.ts';
@@ -12,6 +13,8 @@ import {
   toMinionScope,
 } from './owned-estate.ts';
 
+const LINES_PER_CHUNK = 100;
+
 /**
  * Returns the records for a repository's files as JSON lines, starting with the head.
  * @param seen the clock of the last pull
@@ -23,30 +26,38 @@ export async function pullFiles(
   seen: number | undefined,
 ): Promise<string[]> {
   const estate = await readOwnedEstate(store, repository);
-  const records = toFileRecords(estate);
+  const records = await toFileRecords(estate);
   const drifted = seen === undefined || (await needsNewClock(store, estate, repository, seen));
-  return encodeFileRecords(records, estate.clock.tick, drifted);
+  return await encodeFileRecords(records, estate.clock.tick, drifted);
 }
 
 /** @throws ColonnadeError `too_large` */
-export function encodeFileRecords(
+export async function encodeFileRecords(
   records: readonly EstateFileRecord[],
   seen: number,
   drifted?: boolean,
-): string[] {
+): Promise<string[]> {
   if (records.length >= LIMITS.importRecords) throw createTooManyRecordsError();
   const head = { kind: 'head', records: records.length, seen, drifted } as const;
-  return [head, ...records].map((record) => `${encodeOrdered(zEstateFileRecord, record)}\n`);
+  const lines = await mapWithYields(
+    [head, ...records],
+    (record) => `${encodeOrdered(zEstateFileRecord, record)}\n`,
+  );
+  // Each chunk is a write to the socket.
+  return await mapWithYields(
+    Map.groupBy(lines, (_, index) => Math.floor(index / LINES_PER_CHUNK)).values(),
+    (chunk) => chunk.join(''),
+  );
 }
 
-function toFileRecords({
+async function toFileRecords({
   collections,
   minions,
   pillars,
   schemas,
   isOwned,
   isForTeam,
-}: OwnedEstate): EstateFileRecord[] {
+}: OwnedEstate): Promise<EstateFileRecord[]> {
   return [
     ...[...collections.values()]
       .filter(({ id }) => isOwned({ kind: 'collection', id }))
@@ -62,10 +73,11 @@ function toFileRecords({
           }) satisfies EstateFileRecord,
       )
       .filter(({ collections: memberships }) => memberships.length > 0),
-    ...[...pillars.values()].map(
+    ...(await mapWithYields(
+      pillars.values(),
       ({ scope, pillar }) =>
         ({ kind: 'pillar', scope, name: pillar.name, ...toPillarFileForm(pillar) }) as const,
-    ),
+    )),
     ...[...schemas.values()].map(
       (schema) =>
         ({
