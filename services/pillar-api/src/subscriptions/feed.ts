@@ -54,6 +54,9 @@ type Feed = {
 /** How often a feed tries again while it cannot move, unless its inbox has been full for a while and no events arrive. */
 const RETRY_MS = 100;
 
+/** Subscribers that see the whole of an event share its object, and so its payload. */
+const payloadsByEvent = new WeakMap<object, string>();
+
 /**
  * Copies events from Colonnade's streams into one inbox. While the inbox is full, its events are only counted and stay
  * in the streams. The position is stored after the events, so a crash can repeat events but never loses any.
@@ -101,7 +104,7 @@ export async function openInboxFeed(
     }
     return selected.map(({ message, event }) => ({
       id: `${source}.${message.seq}.${message.storedAtMs}`,
-      payload: serializeWithTrace(event, message),
+      payload: payloadsByEvent.getOrInsertComputed(event, () => serializeWithTrace(event, message)),
     }));
   };
   const enqueue = async (

@@ -91,7 +91,7 @@ export function selectEvents(
   return messages.flatMap((message) => {
     const { service, type } = parseEventSubject(message.subject);
     const isDirectMatch = patterns.some((pattern) => matchesEvent(pattern, { service, type }));
-    const event = matchesPatterns(patterns, message) ? readStoredEvent(message.payload) : undefined;
+    const event = matchesPatterns(patterns, message) ? readSharedEvent(message) : undefined;
     if (event === undefined) return [];
     if (service !== undefined)
       return !teamRights || may(teamRights, 'estate:read', { service }, () => []) ? [{ message, event }] : [];
@@ -120,6 +120,13 @@ export function selectEvents(
     const visibleData = filterToScope(type, data, type === 'estate.imported' ? canSeePillars : canSee);
     return visibleData === undefined ? [] : [{ message, event: { ...event, data: visibleData } }];
   });
+}
+
+const eventsByMessage = new WeakMap<StoredMessage, ValueObject | undefined>();
+
+/** Parses a message once for all the feeds that share its page, so the result must not be modified. */
+function readSharedEvent(message: StoredMessage): ValueObject | undefined {
+  return eventsByMessage.getOrInsertComputed(message, () => readStoredEvent(message.payload));
 }
 
 function withHeirs(target: TargetPlace, heirs: TaskHeirs | undefined): TargetPlace {
