@@ -193,12 +193,15 @@ test("the secrets that a minion doesn't use take one line", async () => {
     keys.map(({ name }) => name),
     [PAY, 'colonnade_secret/url'],
   );
+  const all = await explain('lookups=all');
+  assert.deepEqual(keys, [findKey(all), findKey(all, 'colonnade_secret/url')]);
+  assert.ok(findKey(all, 'colonnade_secret/bulk/7')?.fields);
   assert.match(
     await runCli('explain web-1'),
     /Not shown: 26 lookup secrets that the minion doesn't look up/u,
   );
   assert.match(await runCli('explain web-1 --name colonnade_secret/bulk/7'), /bulk\/7 .*may be looked up/u);
-  assert.equal((await explain('lookups=all')).keys.length, 27);
+  assert.equal(all.keys.length, 27);
 });
 
 test("a minion's changes can leave out the secrets that it neither looks up nor refers to", async () => {
