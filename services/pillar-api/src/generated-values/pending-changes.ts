@@ -3,6 +3,7 @@ import {
   collectionEnv,
   getLookupName,
   hasOutline,
+  LIMITS,
   LOOKUP_PILLAR_PREFIX,
   parseEnv,
   readOutline,
@@ -10,7 +11,6 @@ import {
 } from '@colonnade/contracts';
 import type { PillarAddress, PillarRecord } from '@colonnade/estate-store';
 import { BASE_ENV, unlessInvalid } from '@colonnade/merge';
-import { batchKeys } from '../effects/key-batches.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { RecordChange, StoredChange } from '../estate/pipeline-types.ts';
 import { formatMinionKey, includeDescendants } from '../minions/reach.ts';
@@ -75,8 +75,10 @@ function addRecord(
 /** Reads the written pillars that have an outline now. */
 export async function readWrittenOutlines(store: Store, { pids }: PendingChanges): Promise<PillarRecord[]> {
   const outlines: PillarRecord[] = [];
-  for await (const pid of batchKeys(pids))
-    outlines.push(...(await store.pickPillars({ pid })).filter(({ value }) => hasOutline(value)));
+  for (const unread = [...pids]; unread.length > 0;) {
+    const pillars = await store.pickPillars({ pid: unread.splice(0, LIMITS.batchPillars) });
+    outlines.push(...pillars.filter(({ value }) => hasOutline(value)));
+  }
   return outlines;
 }
 
