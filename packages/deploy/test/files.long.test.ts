@@ -378,7 +378,7 @@ test('instances places services under systemd and Compose without changing the f
 
 test('in Kubernetes, instances sets replicas and the minimum of an autoscaler', async (t) => {
   const instances = 'instances: {crypto-kms: 4, hook-runner: 2, pillar-api: 1, pillar-merger: 20}';
-  const read = await writeSite(t, `kubernetes: a\nimage: i\nurl: https://a\n${instances}`);
+  const read = await writeSite(t, `kubernetes: a\nimage: i\nurl: https://a\nexchange: true\n${instances}`);
   assert.match(read('crypto-kms.yaml'), /replicas: 4$/mu);
   assert.match(read('pillar-api.yaml'), /minReplicas: 1\s+maxReplicas: 12$/mu);
   assert.match(read('pillar-merger.yaml'), /minReplicas: 20\s+maxReplicas: 20$/mu);
