@@ -76,7 +76,7 @@ describe('moving a pillar tree', () => {
   };
 
   test('the documented commands give each minion the same pillar that Salt gave it', async () => {
-    const page = await readFile(path.join(root, 'docs', 'salt', 'migrate.md'), 'utf8');
+    const page = await readFile(path.join(root, 'docs', 'salt', 'export.md'), 'utf8');
     const blocks = [...page.matchAll(/^```sh\n(.*?)^```$/gmsu)].map(([, text]) => text ?? '');
     const lines = blocks.flatMap((text) => text.trim().split('\n'));
     assert.ok(lines.length >= 5);

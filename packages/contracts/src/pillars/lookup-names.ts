@@ -1,5 +1,5 @@
 // The names of the secrets that a pillar tree looks up with `salt['colonnade.secret'](NAME)`. Estates and audit logs
-// store them, so they must never change. See docs/salt/lookups.md#secret-lookups.
+// store them, so they must never change. See docs/salt/lookups.md.
 
 /** The secret NAME is the hidden pillar whose name is this prefix followed by NAME. */
 export const LOOKUP_PILLAR_PREFIX = 'colonnade_secret/';
