@@ -9,7 +9,7 @@ const MASTER_HOSTS_PROBLEM = {
   name: 'master_hosts',
   kind: 'service',
   needs: ['vitals', 'store'],
-  when: 'a master [reports](../salt/sealed-bridge.md#reports) that it uses one Redis server directly, or only some of the Sentinels, so losing one host could leave it without pillars. If its module is too old to say, this is a warning. The check covers only hosts managed by `colonnade deploy`',
+  when: 'a master [reports](../salt/salt-master.md#reports) that it uses one Redis server directly, or only some of the Sentinels, so losing one host could leave it without pillars. If its module is too old to say, this is a warning. The check covers only hosts managed by `colonnade deploy`',
   alert: 'MasterKnowsTooFewHosts',
   summary: 'Master @ knows only some of the hosts.',
   remedy: "[Update the master's connection](../salt/salt-master.md#update-the-connection).",

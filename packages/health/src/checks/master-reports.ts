@@ -11,7 +11,7 @@ export const MASTER_REPORTS_PROBLEM = {
   needs: ['store'],
   // With an examination every minute, `health` admits an outage within five.
   limits: { silentMs: 240_000, restoredMs: 150_000, forgottenMs: 7 * DAY_MS },
-  when: 'a master that used to [report](../salt/sealed-bridge.md#reports) has not done so for {silentMs}, while Colonnade could listen, or for {restoredMs} after a restore. A rehearsal expects no reports. This is urgent if it receives no pillars either. If the master otherwise works, a silent host is forgotten after {forgottenMs}',
+  when: 'a master that used to [report](../salt/salt-master.md#reports) has not done so for {silentMs}, while Colonnade could listen, or for {restoredMs} after a restore. A rehearsal expects no reports. This is urgent if it receives no pillars either. If the master otherwise works, a silent host is forgotten after {forgottenMs}',
   alert: 'MasterStoppedReporting',
   summary: 'Master @ has stopped reporting.',
   remedy:

@@ -9,7 +9,7 @@ const MASTER_SETUP_PROBLEM = {
   kind: 'service',
   needs: ['store'],
   limits: { recentMs: 300_000 },
-  when: 'a host that has [reported](../salt/sealed-bridge.md#reports) within {recentMs} finds that Salt ignores one of its external pillars, or that its inventory token is unusable. Other mistakes, such as a pending restart or hosts with different `inventory_grains`, are warnings',
+  when: 'a host that has [reported](../salt/salt-master.md#reports) within {recentMs} finds that Salt ignores one of its external pillars, or that its inventory token is unusable. Other mistakes, such as a pending restart or hosts with different `inventory_grains`, are warnings',
   alert: 'MasterSetupIsBroken',
   summary: 'Master @ is set up incorrectly.',
   remedy:
