@@ -94,7 +94,7 @@ function checkSizeAndOverlaps(teams: Teams, context: z.RefinementCtx): void {
     );
   } else {
     for (const field of ['collections', 'minions', 'services'] as const)
-      for (const overlap of findOverlaps(teams, field).take(MAX_REPORTED_OVERLAPS))
+      for (const overlap of [...findOverlaps(teams, field)].slice(0, MAX_REPORTED_OVERLAPS))
         context.addIssue({ code: 'custom', ...overlap });
   }
 }

@@ -119,7 +119,7 @@ export function getMarkerTimeMs(marker: ValueObject | undefined, member: string)
 }
 
 /** Returns when a value is due for scheduled rotation or certificate renewal, or Infinity if never. */
-export function computeNextRotationMs(marker: ValueObject, every: string | undefined): number {
+function computeNextRotationMs(marker: ValueObject, every: string | undefined): number {
   const rotatesMs =
     every === undefined ? Infinity : (getMarkerTimeMs(marker, 'made_at') ?? 0) + parseDurationMs(every);
   return Math.min(rotatesMs, getMarkerTimeMs(marker, 'renew_at') ?? Infinity);
