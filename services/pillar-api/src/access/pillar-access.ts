@@ -22,7 +22,6 @@ import type {
   PillarRecord,
   RepositoryRecord,
 } from '@colonnade/estate-store';
-import { isEveryProcessPresent } from '@colonnade/health';
 import { computeRights } from '../auth/authenticate.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
@@ -49,7 +48,7 @@ import {
 
 type Deps = {
   store: Estate['store'];
-  bus: Pick<Bus, 'survey' | 'request'>;
+  bus: Pick<Bus, 'collectVitals' | 'request'>;
   kms: Pick<KmsClient, 'findReadingKeys'>;
   call: CallContext;
   references: ReferenceCache;
@@ -113,11 +112,13 @@ export async function findPillarAccess(
   return access;
 }
 
-/** The lists are still worth having without NATS, and say that the mergers' settings are unknown. */
+/**
+ * Waits for every merger, because a survey that ends early may miss a new one that trusts any minion. The lists are
+ * still worth having without NATS, and say that the mergers' settings are unknown.
+ */
 async function fetchMergerVitals(bus: Deps['bus']): Promise<Vitals[]> {
   try {
-    const { vitals } = await bus.survey(isEveryProcessPresent);
-    return vitals.filter(({ service }) => service === 'pillar-merger');
+    return (await bus.collectVitals()).filter(({ service }) => service === 'pillar-merger');
   } catch (error) {
     if (error instanceof ColonnadeError) return [];
     throw error;

@@ -39,7 +39,7 @@ export type RouteDeps = SignInSetup & {
     | 'readStream'
     | 'readStreamBounds'
     | 'listServices'
-    | 'survey'
+    | 'collectVitals'
   >;
   /** The rate limit on the events that each service publishes. */
   eventRates: RateLimiter;
