@@ -4,7 +4,7 @@ import type { HealthCheck, ProblemDefinition } from '../check.ts';
 import type { BusEvidence } from '../evidence.ts';
 import type { EvidenceSource } from '../evidence-sources.ts';
 import { buildUnresponsiveFinding, type HealthFinding } from '../findings.ts';
-import { checkMinimumInstances, findUnresponsiveServices } from './processes.ts';
+import { checkMinimumInstances, checkMissingVitals, findUnresponsiveServices } from './processes.ts';
 
 export const SERVICE_PROBLEM = {
   name: 'service',
@@ -122,12 +122,19 @@ export function findLostHosts(
   );
 }
 
-/** A process that is missing may only be slow, so a survey without it can't end early. */
-export function isEveryProcessPresent(survey: Pick<BusSnapshot, 'services' | 'vitals' | 'notes'>): boolean {
+/**
+ * A process that is missing may only be slow, so a survey without it, or without its vitals, can't end early.
+ * @param optional the optional services that are expected
+ */
+export function isEveryProcessPresent(
+  survey: Pick<BusSnapshot, 'services' | 'vitals' | 'notes'>,
+  optional: readonly string[],
+): boolean {
   const { services, vitals, notes } = survey;
   const pinged = services.map(({ name }) => name);
   return (
-    findUnresponsiveServices(survey, []).length === 0 &&
+    findUnresponsiveServices(survey, optional).length === 0 &&
+    checkMissingVitals(survey).length === 0 &&
     checkMinimumInstances(survey, notes.minimums).length === 0 &&
     findMissing(vitals, notes.placement, pinged).length === 0
   );

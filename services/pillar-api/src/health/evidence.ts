@@ -2,6 +2,7 @@ import type { Bus, BusSnapshot } from '@colonnade/bus';
 import {
   type CallContext,
   ColonnadeError,
+  OPTIONAL_SERVICES,
   type Teams,
   tlsStatus,
   toColonnadeError,
@@ -130,11 +131,23 @@ export async function collectEvidence(sources: HealthSources, getOrCreate: GetOr
 }
 
 /** A survey queries every process, so callers within three seconds share the result. */
-function createCachedSurvey({ bus }: HealthSources): () => Promise<BusSnapshot> {
+function createCachedSurvey(sources: HealthSources): () => Promise<BusSnapshot> {
   let cached: { untilMs: number; survey: Promise<BusSnapshot> } | undefined;
   return () => {
     if (cached === undefined || cached.untilMs < performance.now())
-      cached = { untilMs: performance.now() + SURVEY_TTL_MS, survey: bus.survey(isEveryProcessPresent) };
+      cached = { untilMs: performance.now() + SURVEY_TTL_MS, survey: startSurvey(sources) };
     return cached.survey;
   };
+}
+
+function startSurvey({ bus, store }: HealthSources): Promise<BusSnapshot> {
+  // The survey must not wait for the store, so it expects every optional service until the store has answered.
+  let optional: string[] = [...OPTIONAL_SERVICES];
+  trackExpectedOptionalServices(store, []).then(
+    (expected) => {
+      optional = expected;
+    },
+    () => {},
+  );
+  return bus.survey((snapshot) => isEveryProcessPresent(snapshot, optional));
 }

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import {
   ColonnadeError,
   hooksHistory,
   hooksListGenerations,
+  SERVICES,
   startCall,
   type Vitals,
 } from '@colonnade/contracts';
@@ -66,6 +68,35 @@ function createTestExaminer(store: object, overrides: Overrides) {
     return { ...report, listTitles, metrics: await metrics.render() };
   };
 }
+
+test('a survey may not end early while a process that health expects, or its report, is missing', async () => {
+  await using dir = await tempDir('examine');
+  await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
+  const all = [...SERVICES];
+  const required = all.filter((name) => name !== 'tls-rotator');
+  const mayEndEarly = async (pinged: string[], reported: string[], readMetadata: () => Promise<unknown>) => {
+    let verdict: boolean | undefined;
+    const survey = async (isConclusive: (snapshot: object) => boolean) => {
+      await setImmediate();
+      verdict = isConclusive({
+        services: pinged.map((name) => ({ name })),
+        vitals: reported.map((service) => ({ service, host: 'a' })),
+        notes: { placement: [], minimums: {} },
+      });
+      throw new ColonnadeError('bus_unavailable', 'NATS is gone');
+    };
+    await createTestExaminer(store, { bus: { survey }, store: { readMetadata } })();
+    return verdict;
+  };
+  const neverSeen = async () => undefined;
+  const unreadable = () => Promise.reject(new ColonnadeError('unavailable', 'the store is gone'));
+  assert.equal(await mayEndEarly(all, all, unreadable), true);
+  assert.equal(await mayEndEarly(required, required, neverSeen), true);
+  assert.equal(await mayEndEarly(required, required, async () => 'yes'), false);
+  assert.equal(await mayEndEarly(required, required, unreadable), false);
+  assert.equal(await mayEndEarly(all, required, neverSeen), false);
+  assert.equal(await mayEndEarly(required.slice(1), required.slice(1), neverSeen), false);
+});
 
 test('a rejected minion is listed once, but has the series of both checks', async () => {
   const generations = [{ id: 'g', status: 'failed', failed_count: 1 }];
