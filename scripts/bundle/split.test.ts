@@ -36,7 +36,8 @@ test('a part runs once, on first use, whatever becomes of its file or its cache'
     resolvePath('launcher.cjs'),
     `require(${warmStart})(__dirname + '/bundle.js', process.argv[2]);`,
   );
-  const run = (word: string) => String(execFileSync(process.execPath, [resolvePath('launcher.cjs'), word]));
+  const run = (word: string, ...flags: string[]) =>
+    String(execFileSync(process.execPath, [...flags, resolvePath('launcher.cjs'), word]));
   const expected = 'main\nshared\n1 2 2\n';
 
   assert.equal(run('idle'), 'main\n');
@@ -50,5 +51,9 @@ test('a part runs once, on first use, whatever becomes of its file or its cache'
   truncateSync(cache, size - 1);
   assert.equal(run('../work'), expected);
   assert.notEqual(statSync(cache).ino, ino, 'a damaged cache is replaced');
+  const replaced = statSync(cache).ino;
+  // V8 rejects code that was compiled with other flags, as it does code from another version.
+  assert.equal(run('../work', '--no-lazy'), expected);
+  assert.notEqual(statSync(cache).ino, replaced, 'a foreign cache is replaced');
   assert.equal(run('upgrade'), expected);
 });

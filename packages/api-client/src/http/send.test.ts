@@ -77,6 +77,16 @@ test('a write that may have arrived is never repeated, here or at another addres
   assert.deepEqual(paths, ['/kept-alive', '/drop', '/moved']);
 });
 
+test('a write to a server that falls silent is not repeated at another address', async (t) => {
+  const [silent, other] = await Promise.all([serve(t), serve(t, echo)]);
+  const { mock } = t.mock.method(Socket.prototype, 'setTimeout');
+  const pending = createApiClient(silent.url, 'token', { fallbackUrls: [other.url] }).send('POST', '/');
+  await silent.nextRequest();
+  const socket = mock.calls.find((call) => call.arguments[0] === 300_000)?.this as Socket;
+  socket.emit('timeout');
+  await assert.rejects(pending, /\(ETIMEDOUT\)/u);
+});
+
 test('clients share a connection', async (t) => {
   const { url } = await serve(t, (request, response) => response.end(String(request.socket.remotePort)));
   const readPort = async () => (await createApiClient(url, 'token').send('GET', '/')).bytes;
