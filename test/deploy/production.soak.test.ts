@@ -173,7 +173,7 @@ describe('the path from a Salt master to production', { skip, timeout: 2_400_000
     assert.equal(pageFiles.length, 3);
   });
 
-  test('every command succeeds, and doctor names the risks that the page lists', async () => {
+  test('every command succeeds, and doctor names only the risks that remain', async () => {
     await runPageExamples(PAGE, { ...context, adapt: runBlock });
     const report = await run('colonnade doctor');
     for (const risk of [/root key is a plain file/u, /bootstrap token/u, /metrics/u])
