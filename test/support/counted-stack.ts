@@ -13,7 +13,7 @@ export type CountedStack = TestStack & {
   /**
    * Makes the call once to warm up, and then asserts that it waits for exactly these steps, in any order:
    * `redis COMMAND`, `nats SUBJECT`, `sync SUBJECT` for a message that a stream stores, and `sync store` for a commit.
-   * It doesn't see a service's own files, or a request that the caller can give up on and still succeed.
+   * It doesn't see a service's own files, or a new kind of request that the caller can give up on and still succeed.
    * @param call must throw if it fails, and may be made several times
    */
   assertWaitsFor(steps: readonly string[], call: () => Promise<unknown>): Promise<void>;
@@ -71,6 +71,8 @@ export async function startCountedStack(): Promise<CountedStack> {
     try {
       await call();
       const commits = (await countCommits(world.stack.storePath)) - commitsBefore;
+      const repeated = current.withheld.filter((step) => steps.includes(step));
+      if (repeated.length > 0) return `the call made more of: ${repeated.join(', ')}`;
       if (unmade.length > 0) return `the call did without: ${unmade.join(', ')}`;
       return commits === expectedCommits ? undefined : `${commits} commits instead of ${expectedCommits}`;
     } catch (error) {
