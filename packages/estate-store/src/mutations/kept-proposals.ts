@@ -12,6 +12,7 @@ import {
 import { UNINDEXED_PROPOSALS } from '../records/kept-places.ts';
 import { parseProposedWrite } from '../records/proposed-write.ts';
 import type { Mutation, PackedMutation } from './mutations.ts';
+import { eraseProposalContent } from './protections.ts';
 import type { PillarDraft, Tx } from './tx.ts';
 
 type Rows = Tx['rows'];
@@ -32,11 +33,6 @@ export function isPlainWhereSecret(proposed: Content, current: Content): boolean
     const field = findField(outline, parsePath(formatFieldPath(path)));
     return field !== undefined && listMarkers(field.value).length === 0;
   });
-}
-
-export async function eraseProposalContent(rows: Rows, id: string): Promise<void> {
-  await rows.delete('proposed', id);
-  await rows.remove('kept_places', { proposalId: id });
 }
 
 /**

@@ -2,7 +2,6 @@ import { ColonnadeError, isWholeSecret, missingRecordErrorOptions } from '@colon
 import type { ProposalRecord, ProtectionRecord } from '../records/records.ts';
 import { unpackFields } from '../records/value-text.ts';
 import { checkExpectedTick } from '../rules/expect.ts';
-import { eraseProposalContent } from './kept-proposals.ts';
 import type { ExpectedTick, MutationHandlers, PillarDraft, Tx } from './tx.ts';
 
 export type ProtectionDraft = Omit<ProtectionRecord, 'createdTick' | 'tick'>;
@@ -108,6 +107,11 @@ function listCreatedPillars(content: string): PillarDraft[] {
   return mutations.flatMap(({ kind, record }) =>
     kind === 'pillar.create' ? (unpackFields(record) as PillarDraft) : [],
   );
+}
+
+export async function eraseProposalContent(rows: Tx['rows'], id: string): Promise<void> {
+  await rows.delete('proposed', id);
+  await rows.remove('kept_places', { proposalId: id });
 }
 
 async function eraseIfClosed(rows: Tx['rows'], id: string): Promise<void> {
