@@ -43,6 +43,7 @@ type PillarSelector =
   /** SQLite has an index for this only if `begins` contains a slash. */
   | { tgtType: readonly TgtType[]; name: { from: string; upTo: string; begins: string } }
   | { pillarenv: readonly string[]; name?: readonly string[] | undefined; isSecret?: true }
+  | { pillarenv: readonly string[]; name: { begins: string }; tick: { above: number } }
   /** Only the outlines that users wrote, which have an index of their own. */
   | { pillarenv: readonly string[]; hasOutline: true; tick?: { above: number } };
 

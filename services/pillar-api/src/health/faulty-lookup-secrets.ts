@@ -1,38 +1,48 @@
 // Finds the stored lookup secrets that the pipeline would refuse today.
-import { ColonnadeError, getLookupName, isLookupSecret } from '@colonnade/contracts';
+import { ColonnadeError, getLookupName, isLookupSecret, LOOKUP_PILLAR_PREFIX } from '@colonnade/contracts';
 import type { Clock, EstateStore, PillarRecord } from '@colonnade/estate-store';
 import type { FaultyLookupSecret } from '@colonnade/health';
 import { BASE_ENV } from '@colonnade/merge';
 import { coalesceCalls } from '@colonnade/service-kit';
 import { batchKeys } from '../effects/key-batches.ts';
 import { iterateRows } from '../estate/estate.ts';
-import { readClockAndChangedKeys, readPartialSnapshot } from '../estate/read-snapshot.ts';
+import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { listNewPlainValues } from '../secrets/lookup-secret.ts';
 import { toReadableOutline } from '../secrets/readable.ts';
 
 const SCOPE_KEY = 'scope:';
 
-/** After its first call, the returned function reads only the scopes that have changed. */
+/** After its first call, the returned function reads only the lookup secrets that have changed or were faulty. */
 export function createFaultyLookupSecretFinder(store: EstateStore): () => Promise<FaultyLookupSecret[]> {
   let last: { clock: Clock; faulty: FaultyLookupSecret[] } | undefined;
   return coalesceCalls(async () => {
     const { clock, changed } = await readClockAndChangedKeys(store, last?.clock);
-    const faulty: FaultyLookupSecret[] = [];
+    const faultByPid = new Map<string, FaultyLookupSecret>();
+    const check = (pillar: PillarRecord) => {
+      for (const entry of findFault(pillar)) faultByPid.set(pillar.pid, entry);
+    };
     if (last === undefined || changed === 'all') {
-      const readPage: EstateStore['listOutlines'] = (page) =>
-        store.listPillars({ tgtTypes: ['root', 'collection', 'minion'] }, page);
-      for await (const pillar of iterateRows(readPage)) faulty.push(...findFault(pillar));
+      const search = {
+        tgtTypes: ['root', 'collection', 'minion'],
+        namePrefix: LOOKUP_PILLAR_PREFIX,
+      } as const;
+      for await (const pillar of iterateRows((page) => store.searchPillars(search, page))) check(pillar);
     } else {
       const scopes = new Set(
         changed.filter((key) => key.startsWith(SCOPE_KEY)).map((key) => key.slice(SCOPE_KEY.length)),
       );
-      for (const entry of last.faulty) if (!scopes.has(entry.pillar.pillarenv)) faulty.push(entry);
-      for await (const batch of batchKeys([...scopes].filter((scope) => !/^task(?:_tpl)?:/u.test(scope))))
-        for (const pillars of (await readPartialSnapshot(store, { scopes: batch })).scopes.values())
-          for (const pillar of pillars) faulty.push(...findFault(pillar));
+      const stalePids: string[] = [];
+      for (const entry of last.faulty)
+        if (scopes.has(entry.pillar.pillarenv)) stalePids.push(entry.pillar.pid);
+        else faultByPid.set(entry.pillar.pid, entry);
+      for await (const pid of batchKeys(stalePids))
+        for (const pillar of await store.pickPillars({ pid })) check(pillar);
+      const written = { name: { begins: LOOKUP_PILLAR_PREFIX }, tick: { above: last.clock.tick } };
+      for await (const pillarenv of batchKeys([...scopes].filter((scope) => !/^task(?:_tpl)?:/u.test(scope))))
+        for (const pillar of await store.pickPillars({ pillarenv, ...written })) check(pillar);
     }
-    last = { clock, faulty };
-    return faulty;
+    last = { clock, faulty: [...faultByPid.values()] };
+    return last.faulty;
   });
 }
 
