@@ -90,6 +90,12 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
       await reveal(),
       await createPlain('unrecorded'),
       await createSecret('unrecorded'),
+      await sendPlain(world.admin, 'POST', '/pillars?propose=true', {
+        tgt_type: 'root',
+        name: 'x',
+        value: 1,
+      }),
+      await createSecret('kept'),
       await world.admin.send('GET', '/tokens'),
     ]) {
       assertProblem(response, 503, 'audit_unavailable');
