@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { joinOutline } from '@colonnade/contracts';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
+import { createPillar, openTestEstate } from '../../test/narrow-estate.ts';
 import { createReferenceCache } from './reference-cache.ts';
 
 test('a caller sees its own write, even if an earlier read is still under way', async () => {
@@ -33,4 +34,19 @@ test('a caller sees its own write, even if an earlier read is still under way', 
   canRespond.resolve();
   await earlier;
   assert.ok((await later).referrers.has('target'));
+});
+
+test('noting a write hides neither its own reference nor an earlier one of another process', async () => {
+  await using estate = await openTestEstate();
+  const references = createReferenceCache(estate.store);
+  const writeAndNote = async (name: string, value: unknown) => {
+    const mutations = [createPillar('base', name, value)];
+    references.noteWrite((await estate.write(mutations)).clock, mutations);
+  };
+  await references();
+  await writeAndNote('own', { '!ref': 'first' });
+  assert.ok((await references()).referrers.has('first'));
+  await estate.write([createPillar('base', 'foreign', { '!ref': 'second' })]);
+  await writeAndNote('plain', 1);
+  assert.ok((await references()).referrers.has('second'));
 });

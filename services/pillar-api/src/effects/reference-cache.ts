@@ -1,4 +1,5 @@
-import type { Clock, EstateStore } from '@colonnade/estate-store';
+import { hasOutline } from '@colonnade/contracts';
+import type { Clock, EstateStore, Mutation } from '@colonnade/estate-store';
 import { iterateRows } from '../estate/estate.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { batchKeys } from './key-batches.ts';
@@ -13,13 +14,29 @@ type CachedGraph = { clock: Clock; graph: ReferenceGraph };
  */
 export type ReferenceCache = () => Promise<ReferenceGraph>;
 
+export type NotingReferenceCache = ReferenceCache & {
+  /** Spares the next call from reading this write, if it follows the last one read and cannot add a reference. */
+  noteWrite(clock: Clock, mutations: readonly Mutation[]): void;
+};
+
 /** Reads all outlines once, and then only those that any process has written since. Edges are never removed. */
-export function createReferenceCache(store: Store): ReferenceCache {
+export function createReferenceCache(store: Store): NotingReferenceCache {
   let cached: CachedGraph | undefined;
-  return shareNextRun(async () => {
+  const read = shareNextRun(async () => {
     cached = (cached && (await catchUp(store, cached))) ?? (await readAll(store));
     return cached.graph;
   });
+  return Object.assign(read, {
+    noteWrite(clock: Clock, mutations: readonly Mutation[]) {
+      const isNext = cached?.clock.incarnation === clock.incarnation && cached.clock.tick === clock.tick - 1;
+      if (cached && isNext && mutations.every(storesWholeValue)) cached = { ...cached, clock };
+    },
+  });
+}
+
+function storesWholeValue(mutation: Mutation): boolean {
+  if (mutation.kind === 'pillar.create') return !hasOutline(mutation.record.value);
+  return mutation.kind === 'pillar.update' && !hasOutline(mutation.value);
 }
 
 /** @returns undefined if the store no longer knows what has changed */

@@ -159,8 +159,8 @@ async function touchesSchemas(store: Store, references: ReferenceCache, records:
   if (filterChangesByKind(records, 'schema').some(({ after }) => after !== undefined)) return true;
   const movesScopes = records.some(changesScopes);
   const writtenNames = listAffectedNames(listMinionFacingPillars(filterChangesByKind(records, 'pillar')));
-  if ((!movesScopes && writtenNames.length === 0) || !(await store.hasSchemas())) return false;
-  if (movesScopes || writtenNames.includes(EVERY_NAME)) return true;
+  if (movesScopes || writtenNames.includes(EVERY_NAME)) return await store.hasSchemas();
+  if (writtenNames.length === 0 || (writtenNames.length > 1 && !(await store.hasSchemas()))) return false;
   for await (const names of batchKeys(findReachableNames([await references()], 'referrers', writtenNames)))
     if (await store.hasSchemas(names)) return true;
   return false;

@@ -498,3 +498,11 @@ test('an inventory cannot overlap with an approved rule and steer it to a protec
     );
   }
 });
+
+test('a run of plain writes reads no outlines, and asks once about schemas', async () => {
+  const given = [DB, create('base', 'app', refTo('db:host')), requireInteger('port')];
+  await using estate = await openEstate(...given, create('base', 'first', 1));
+  estate.calls.length = 0;
+  await estate.submit(create('base', 'second', 1));
+  assert.deepEqual(estate.calls, ['snapshot', 'hasSchemas', 'write']);
+});

@@ -1,5 +1,6 @@
 // The pipeline for every change to the estate. Each step is in a file of its own.
 import type { WriteOutcome } from '@colonnade/contracts';
+import type { NotingReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { ApprovalGate, ChangeEvaluation, ChangeRequest } from '../estate/pipeline-types.ts';
 import { type AfterCommitDeps, runAfterCommit } from './after-commit.ts';
@@ -20,6 +21,7 @@ import { createRetryLocks } from './retry-locks.ts';
 import { openStage } from './stage.ts';
 
 type Deps = Omit<GatedCommitDeps & AfterCommitDeps, 'clock'> & {
+  references: NotingReferenceCache;
   createGate(estate: Pick<Estate, 'store' | 'write'>): ApprovalGate;
   /** Describes a write for a caller who asked. It runs before the commit, because it compares both states. */
   describeWrite(change: ChangeRequest, outcome: ChangeEvaluation): Promise<WriteOutcome | undefined>;
@@ -46,6 +48,7 @@ export function createEstate(baseDeps: Deps): Estate {
       // Get past the protections, ask the hooks, and commit. Start over if another write got in first.
       const result = await attempts.commit(change, outcome, gatedCommit);
       if (result === undefined) continue;
+      if (!result.replayed && !change.bulk) deps.references.noteWrite(result.clock, outcome.mutations);
 
       // Tell the caller, the jobs and the audit log.
       if (writeOutcome !== undefined && !result.replayed) change.actor.onOutcome?.(writeOutcome);
