@@ -93,7 +93,7 @@ describe('while the stream cannot store records', () => {
   test('a handler that starts early runs, but the refusal replaces its result or its error', async () => {
     await using app = await startTestApp();
     await withoutStream(async () => {
-      for (const headers of [{}, { 'x-fail': 'yes' }]) {
+      for (const headers of [undefined, { 'x-fail': 'yes' }]) {
         const response = await send(app, 'PUT', '/pillars/p1', headers);
         assert.equal(((await response.json()) as { code: string }).code, 'audit_unavailable');
       }
