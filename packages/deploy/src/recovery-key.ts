@@ -43,5 +43,8 @@ function readCleanedKey(file: string): string | undefined {
 /** Drops the rest of age's complaint about a line of the key file, in case it quotes that line. */
 export const redactAgeError = (message: string): string =>
   message
-    .replace(/(?:reading ".*)?error at line (\d+).*/su, 'line $1 is not a private key from age-keygen')
+    .replace(
+      /(?:reading ".*)?error at line (\d+).*/su,
+      'line $1 is not a private key from age-keygen, or is a post-quantum key that needs age 1.3 or later',
+    )
     .replaceAll(`"${PIPED_KEY_FILE}"`, 'the key');
