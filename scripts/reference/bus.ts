@@ -108,12 +108,11 @@ export function renderBusPage(): string {
         inlineCode(grant ?? ''),
       ]),
     ),
-    '## Fitness',
+    '## Between processes',
     `Processes compare their clocks and [fitness](../operate/outages.md#when-a-host-is-half-broken) on ${inlineCode(peerSubject('SERVICE', 'RECIPIENT'))}. Each service can publish only under its own name.`,
-    '## Hooks on standbys',
     `hook-runners [share hooks](../automation/hooks.md#hooks-on-standbys) on ${inlineCode(hookRunnerSubject('ADDRESS'))}.`,
     '## Events',
-    'Fields marked `?` are optional, and later releases may add more. See the AsyncAPI document for the type of each field.',
+    'Fields marked `?` are optional, and later releases may add more.',
     renderTable(['type', 'subject', 'published by', 'fields of `data`'], eventRows),
   );
 }

@@ -35,8 +35,7 @@ export function renderErrorsPage(): string {
     'If a code is marked “try again”, the same request may succeed later. If the response has a `Retry-After` header, wait that long first.',
     renderTable(['code', 'meaning', 'HTTP', 'try again', 'exit code of `colonnade`'], rows),
     '## Reasons',
-    'One code can have several causes, so a problem document may also have a `reason`, and `details` that belong to that reason. Both are stable. Use them instead of matching the text in `detail`, which is written for people and may be reworded. With `--json`, the CLI prints the problem document on standard error.',
-    'Later releases add reasons and fields. If the reason is absent or unknown to you, fall back on the code.',
+    "One code can have several causes, so a problem document may also have a `reason`, and `details` that belong to that reason. Both are stable, unlike the text in `detail`. Later releases add reasons and fields, so fall back on the code if you don't know the reason. With `--json`, the CLI prints the problem document on standard error.",
     renderReasonsTable(),
     '`protections` is a list of strings, and every other field is a string. `summary` is the message without its advice about flags or requests, for clients that offer neither.',
   );
