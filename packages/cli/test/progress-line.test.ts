@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
+import { tempDir } from '@colonnade/test-support/temp';
 import { runInTerminal } from '@colonnade/test-support/terminal';
 
 const ERASE = '\r\u001b[K';
@@ -58,6 +60,27 @@ test('the progress line', { concurrency: true }, async (t) => {
         lines.filter((line) => line.length >= 40 || line.includes('\n')),
         [],
       );
+    }),
+    t.test('does not block the exit if its thread is ended while it draws', async () => {
+      await run(`
+        const { FLAG } = await import('../src/terminal/progress-painter.ts');
+        process.getBuiltinModule('node:worker_threads').Worker = function (_source, { workerData }) {
+          return { on: () => ({ unref() {} }), terminate: () => (workerData.canvas.flags[FLAG.lock] = 1) };
+        };
+        progress.update('x');
+      `);
+    }),
+    t.test("does not erase age's question for a passphrase", async () => {
+      await using dir = await tempDir('progress');
+      const age = `#!/bin/sh\nexec >/dev/tty; printf a; sleep ${SILENCE_MS / 1000}; echo b; cat\n`;
+      await writeFile(`${dir.path}/age`, age, { mode: 0o755 });
+      const output = await run(`
+        const { decryptBytes } = await import('../../deploy/src/backup/decryption.ts');
+        process.env.PATH = ${JSON.stringify(`${dir.path}:`)} + process.env.PATH;
+        progress.update('x');
+        await decryptBytes({ signal: new AbortController().signal, recoveryKey: '/dev/null' }, Buffer.alloc(0), 'it');
+      `);
+      assert.match(output, /ab\n/u);
     }),
     staysAway('stays out of a pipeline', `${silence} console.log('a');`, 'a\n', { suffix: '| cat' }),
     staysAway('stays off a dumb terminal', silence, '', { term: 'dumb' }),

@@ -27,9 +27,11 @@ export function showProgressLine(env: NodeJS.ProcessEnv): Disposable | undefined
   };
   const { flags, times } = canvas;
   const cleanup = new DisposableStack();
+  // This is disposed last, because a thread that ends while it holds the lock never releases it.
+  const painter = cleanup.use(new DisposableStack());
   let hasPainter = false;
   const ensurePainter = () => {
-    if (!hasPainter) cleanup.use(startPainter(canvas));
+    if (!hasPainter) painter.use(startPainter(canvas));
     hasPainter = true;
   };
   const eraseAnd = (change: () => void) =>

@@ -1,6 +1,7 @@
 // Decrypts with the age program, which also handles keys with a passphrase.
 import { buffer } from 'node:stream/consumers';
 import { ColonnadeError } from '@colonnade/contracts';
+import { pauseProgress } from '@colonnade/service-kit/progress';
 import { type RunningProgram, startProgram } from '@colonnade/service-kit/subprocess';
 import { buildDecryptionCommand, redactAgeError } from '../recovery-key.ts';
 import { getErrorMessage } from '../text.ts';
@@ -25,21 +26,25 @@ export function startDecryption({ signal, recoveryKey }: DecryptionContext, labe
   const command = buildDecryptionCommand(recoveryKey);
   const program = startProgram(command.program, command.args, { signal }, redactAgeError);
   program.input.write(command.preamble);
-  const ended = program.ended.catch((error) => {
-    signal.throwIfAborted();
-    const reason = getErrorMessage(error).replace(/^(?:age: )+(?:error: )?| age: report .*/gu, '');
-    if (DAMAGE_PATTERN.test(reason))
+  // age may ask for a passphrase or a PIN on /dev/tty.
+  const pause = pauseProgress();
+  const ended = program.ended
+    .finally(() => pause[Symbol.dispose]())
+    .catch((error) => {
+      signal.throwIfAborted();
+      const reason = getErrorMessage(error).replace(/^(?:age: )+(?:error: )?| age: report .*/gu, '');
+      if (DAMAGE_PATTERN.test(reason))
+        throw new ColonnadeError(
+          'unprocessable',
+          `${label} is damaged, or is not an age file (${reason}). Use another copy, or another backup`,
+        );
       throw new ColonnadeError(
-        'unprocessable',
-        `${label} is damaged, or is not an age file (${reason}). Use another copy, or another backup`,
+        'misconfigured',
+        MISSING_PROGRAM_PATTERN.test(reason)
+          ? 'age is not on the PATH of this machine: install the package "age"'
+          : `${recoveryKey} cannot decrypt ${label}: ${reason}`,
       );
-    throw new ColonnadeError(
-      'misconfigured',
-      MISSING_PROGRAM_PATTERN.test(reason)
-        ? 'age is not on the PATH of this machine: install the package "age"'
-        : `${recoveryKey} cannot decrypt ${label}: ${reason}`,
-    );
-  });
+    });
   return { ...program, ended };
 }
 
