@@ -214,6 +214,31 @@ export function defineTeamMergeTests(prepareEnv?: () => Promise<Record<string, s
     assertRefused(await preview(set('web', { outline: { '!ref': LOOKUP } })), 403, /secret_refs/u);
   });
 
+  test('a preview of memberships says nothing about a rule that the team may not read', async () => {
+    const previewMinions = (user: ApiUser, ids: string[], collections = ['web-own']) =>
+      sendAs(user, 'POST /minions/preview', {
+        minions: ids.map((minion_id) => ({ master: 'm1', minion_id, collections })),
+      });
+    await createCollection('db-ruled', 'db');
+    const all = [
+      { field: 'minion_id', op: 'eq', value: 'web-ruled' },
+      { field: 'properties.grains.dbonly', op: 'absent' },
+    ];
+    await sendOk(admin, 'PUT /collections/db-ruled/rule', { all }, IF_MATCH_ANY);
+    await sendOk(admin, 'POST /inventories', { master: 'm1', minion_id: 'web-ruled', absent_grains: [] });
+    const { warnings } = await previewMinions(admin, ['web-ruled']);
+    assert.match(String(warnings), /the pillar of m1\/web-ruled would fail: .*dbonly/u);
+
+    const refusal = await previewMinions(web, ['web-2', 'web-ruled']);
+    assertNothingForeign(refusal);
+    assertRefused(refusal, 403, /web-ruled includes db-ruled,/u);
+    assertRefused(await previewMinions(web, ['web-2', 'db-1']), 403, /not one of your team's minions/u);
+    assertRefused(await previewMinions(web, ['web-2'], ['db']), 403, /this preview includes/u);
+    assert.equal((await previewMinions(web, ['web-1', 'web-2'])).status, 200);
+    for (const path of ['/masters/m1/minions/web-ruled/inventory', '/collections/db-ruled'])
+      await sendOk(admin, `DELETE ${path}`, undefined, IF_MATCH_ANY);
+  });
+
   test('a write counts unreadable minions as reached, whether or not a guess is right', async () => {
     const outcomes = [];
     for (const value of ['dbonly', 'wrong']) {

@@ -98,6 +98,11 @@ export async function createExplainGuard(store: Estate['store'], principal: Prin
       for (const version of versions)
         if (!isLookupVersion(version) && !(await canReadVersion(version))) throw createPastError(minionId);
     },
+    /** @throws ColonnadeError `forbidden` unless the team may read all of a minion's collections */
+    requireMemberships({ id, collections }: { id: string; collections: readonly string[] }) {
+      const unreadable = access.listUnreadable(collections);
+      if (unreadable.length > 0) throw createUnreadableMergeError(`the pillar of ${id}`, unreadable);
+    },
     /** @throws ColonnadeError `forbidden` unless the team may read everything that a preview names */
     requirePreview: (changes: readonly PreviewChange[], collections: readonly string[]) =>
       requireScopes('this preview', [

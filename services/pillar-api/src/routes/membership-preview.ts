@@ -16,8 +16,10 @@ export function membershipPreviewRoutes({ estate }: RouteDeps): readonly Route[]
       for (const master of new Set(minions.map((minion) => minion.master)))
         await requireMaster(estate, master);
       await requireCollections(estate.store, ids);
-      const { warnings } = await previewPlacements(estate, principal.sub, minions, guard && principal.access);
-      return { body: { warnings } };
+      const preview = await previewPlacements(estate, principal.sub, minions, guard && principal.access);
+      // A rule may add a collection that the team can't read, and the warnings could describe it.
+      for (const minion of preview.minions) guard?.requireMemberships(minion);
+      return { body: { warnings: preview.warnings } };
     }),
   ];
 }

@@ -58,6 +58,7 @@ export async function previewPlacements(
   author: string,
   placements: readonly Placement[],
   viewer?: Rights,
+  describePillar = (minion: MinionRecord) => `the pillar of ${formatMinionKey(minion)}`,
 ): Promise<{ minions: MinionRecord[]; warnings: string[]; records: readonly RecordChange[] }> {
   const mutations: Mutation[] = [];
   const unplacedWarnings: string[] = [];
@@ -91,7 +92,7 @@ export async function previewPlacements(
   const { collections } = indexCollections(await estate.store.listCollections());
   const minions = filterChangesByKind(outcome.records, 'minion').map(({ after, facts }) => {
     const minion = after as MinionRecord;
-    const pillar = placements.length === 1 ? 'its pillar' : `the pillar of ${formatMinionKey(minion)}`;
+    const pillar = describePillar(minion);
     for (const membership of findUndecidedMemberships(minion, collections, () => facts))
       warnings.push(`${pillar} would fail: ${describeUndecidedMembership(membership, 'this minion')}`);
     return minion;
@@ -112,6 +113,7 @@ export async function previewMemberships(
     author,
     [{ master, minion_id, collections }],
     viewer,
+    () => 'its pillar',
   );
   return { minion: minions[0] as MinionRecord, ...rest };
 }
