@@ -9,6 +9,8 @@ import { runAsOnTerminal } from '@colonnade/test-support/cli/in-process';
 import { ensureVenv, readRequirements } from '@colonnade/test-support/python';
 import { createEstateWriter, startTestStack } from '@colonnade/test-support/stack';
 import { fromPlain } from '@colonnade/value';
+import { createTypedApiClient } from '../../packages/api-client/src/index.ts';
+import { readServerEstate } from '../../packages/cli/src/render/server-estate.ts';
 import { findSaltSkipReason } from '../salt/full-stack.ts';
 import { createKeyring } from './keyring.ts';
 import { testLookupSecrets } from './lookups-suite.ts';
@@ -117,6 +119,18 @@ test('rendering from the server', { skip: await findSaltSkipReason(), timeout: 6
     }
     const { stderr } = await run('render --out west --gpg master --master west', 8);
     assert.match(stderr, /^unknown: the rule of inside .* grain dmz is unknown.*1 of 2 minions/msu);
+  });
+
+  await t.test("--minion reads only its minions' pillars and inventories", async () => {
+    await write.pillar({ tgt_type: 'collection', collection_id: 'inside' }, 'zone', 'inner');
+    const { COLONNADE_URL: url = '', COLONNADE_TOKEN_FILE: tokenFile = '' } = getStackEnv(world);
+    const api = createTypedApiClient(url, readFileSync(tokenFile, 'utf8').trim());
+    const all = await readServerEstate(api, 'west', [], []);
+    const one = await readServerEstate(api, 'west', ['known'], []);
+    const scopes = [...all.scopes].filter(([scope]) => scope === 'base' || scope.includes('inside'));
+    assert.ok(scopes.length === 2 && all.scopes.size > 2 && all.facts.size === 2);
+    assert.deepEqual(one.scopes, new Map(scopes));
+    assert.deepEqual([...one.facts], [['known', all.facts.get('known')]]);
   });
 
   await run('pillar delete word --base --yes');

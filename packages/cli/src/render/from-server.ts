@@ -54,7 +54,7 @@ export async function renderFromServer(session: Session, options: Options): Prom
     };
     const revealOptions = { signal, onWait, onReveal: () => revealedCount++ };
     progress.update('Reading the estate');
-    const estate = await readServerEstate(api, master.id);
+    const estate = await readServerEstate(api, master.id, options.minion, options.env);
     const minions = chooseMinions(estate.minions, master.id, options.minion);
     const getScopePillars = (scope: string) => estate.scopes.get(scope) ?? [];
     const decrypt = async (record: PillarRecord) => {
