@@ -71,7 +71,17 @@ test('a minion gets the same secrets among others as it does alone', async () =>
     stage: { 'a;env=stage': { z: 6 } },
     deep: { [MERGE_OPTIONS_PILLAR]: { 'colonnade_secret/a': 'deep', 'colonnade_secret/b': 'deep' } },
   };
-  const memberships = ['all', 'web', 'all web', 'all web deep', 'web all', 'all stage', 'all deep', 'all'];
+  const memberships = [
+    'all',
+    'web',
+    'all web',
+    'all deep',
+    'web deep',
+    'all web deep',
+    'web all',
+    'all stage',
+    'all',
+  ];
   const { source } = buildSource(
     pillars,
     memberships.map((ids) => ids.split(' ')),
