@@ -1,5 +1,4 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { startStack } from '@colonnade/embedded';
 import { openEstateStore, parseEstateLocation } from '@colonnade/estate-store';
 import { type MergeBaseline, startMergeBaseline } from '../baseline/merge-baseline.ts';
 import { measureCosts, STORM } from '../capacity/costs.ts';
@@ -24,9 +23,7 @@ export const stormFigure: BenchFigure = {
 };
 
 async function measureStorms(mergers: number, { repeats, report }: BenchOptions): Promise<BenchRow[]> {
-  await using bench = await startBenchStack('sqlite', mergers, {}, (options) =>
-    startStack({ ...options, exchangePort: 0 }),
-  );
+  await using bench = await startBenchStack('sqlite', mergers, {}, { exchangePort: 0 });
   const masters: SimulatedMaster[] = [];
   for (let masterIndex = 0; masterIndex < MASTERS; masterIndex++) {
     const id = `m${masterIndex}`;
