@@ -9,7 +9,8 @@ const FAILING_SSH = `#!/bin/sh
 case "$*" in *'exec node -'*) echo 'no copy today' >&2; exit 1 ;; esac
 PATH=\${PATH#*:} exec ssh "$@"`;
 
-const LIST_PROCESSES = "for pid in $(pgrep -f 'node (lib|services)/'); do readlink /proc/$pid/cwd; done";
+const LIST_PROCESSES =
+  "for pid in $(pgrep -f 'node (--[^ ]+ )*(lib|services)/'); do readlink /proc/$pid/cwd; done";
 
 export type DeployedRelease = Awaited<ReturnType<typeof deployRelease>>;
 
