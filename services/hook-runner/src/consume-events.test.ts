@@ -187,3 +187,9 @@ test('retries an event if its touches cannot be recorded', async () => {
   await recordMinionsTouchedByEvents(bus, undefined, broken, telemetry, never);
   assert.deepEqual(await kinds(), ['retry']);
 });
+
+test('an event is not acknowledged before its touches are recorded', async () => {
+  const { bus, kinds } = fakeBus([['minion.registered', east('new')]]);
+  await recordMinionsTouchedByEvents(bus, undefined, () => nextTurn().then(broken), telemetry, never);
+  assert.deepEqual(await kinds(), ['retry']);
+});
