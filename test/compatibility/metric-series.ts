@@ -4,6 +4,8 @@ const LOAD_DEPENDENT_SERIES = [
   /\b(?:code|outcome|reason|duplicate)="(?!(?:ok|taken|updated|run|stored|false)")/u,
   /\bstatus="(?:499|5\d\d)"/u,
   /\broute="\/readyz"/u,
+  // A write needs no separate check of its secret, so these appear only once background work has asked for one.
+  /^colonnade_kms_\w+\{.*\bendpoint="(?:kms-check-api|check)"/u,
 ];
 
 /**
