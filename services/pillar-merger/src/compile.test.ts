@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startCall } from '@colonnade/contracts';
+import { LIMITS, startCall } from '@colonnade/contracts';
 import { createCollectionTree } from '@colonnade/merge';
 import { compilePillars } from './compile.ts';
 import type { EstateCache } from './estate-cache.ts';
@@ -53,4 +53,28 @@ test('hooks get merged values, and the parts of a merged value with a secret', a
   );
   const pillar = { plain: { a: 1n, b: 2n }, mixed: { $enc: { merge: 'deep', parts: [{ a: 1n }, sealed] } } };
   assert.deepEqual(structuredClone(items), [{ ok: true, result: { pillar, secrets: ['mixed'] } }]);
+});
+
+test('a pillar that is served from generations is refused if its text is too large', async () => {
+  const view = {
+    master: () => ({ envs: [] }),
+    minion: () => ({ master: 'east', id: 'web-1', collections: [] }),
+    inventory: () => undefined,
+    servesGenerations: () => true,
+    isUnmigrated: () => true,
+    tree: () => createCollectionTree([]),
+    scope: (env: string) => [{ pid: env, name: 'text', value, isSecret: false }],
+  };
+  const read = async (_: unknown, compute: (view: object) => unknown) => ({
+    clock: {},
+    result: compute(view),
+  });
+  const deps = { estate: { read } as never, policy: 'entitled', getSecretUses } as const;
+  const compile = async () =>
+    (await compilePillars({ minions: [{ master: 'east', minion_id: 'web-1' }] }, deps, startCall(1000)))
+      .items;
+  let value = 'x'.repeat(LIMITS.compilePillarBytes - 1000);
+  assert.partialDeepStrictEqual(await compile(), [{ ok: true }]);
+  value = 'ü'.repeat(LIMITS.compilePillarBytes / 2);
+  assert.partialDeepStrictEqual(await compile(), [{ ok: false, error: { code: 'too_large' } }]);
 });
