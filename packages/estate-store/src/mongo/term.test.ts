@@ -44,6 +44,13 @@ test("returns the end of the primary's log once it has committed a write after t
   assert.deepEqual(await check(buildReplies(3)), { term: 7, time: toOpTime(3).ts });
 });
 
+test('returns the end of the log even if the primary does not yet count it as committed', async () => {
+  const check = await openProvenCheck();
+  const [primary, ...others] = buildReplies(2);
+  const ahead = { ...primary, lastWrite: { opTime: toOpTime(3), majorityOpTime: toOpTime(2) } };
+  assert.deepEqual(await check([ahead, ...others]), { term: 7, time: toOpTime(3).ts });
+});
+
 test('a round that began before the first agreement does not count toward the proof', async () => {
   const check = openCheck();
   const slow = Promise.withResolvers<Document[]>();
