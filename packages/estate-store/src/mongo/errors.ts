@@ -8,6 +8,7 @@ const ATLAS_ERROR = 8000;
 const DUPLICATE_KEY = 11000;
 const WRITE_CONFLICT = 112;
 const LOCK_TIMEOUT = 24;
+const MAX_TIME_EXPIRED = 50;
 /** The operation's session was killed, for example by another writer that had waited too long. */
 const INTERRUPTED = 11601;
 
@@ -180,6 +181,8 @@ function getErrorCode(error: unknown): number {
   if (/bad auth|authentication failed/iu.test(error.message)) return AUTHENTICATION_FAILED;
   return error.message.includes('not allowed to do action') ? UNAUTHORIZED : code;
 }
+
+export const isTimeLimitExceeded = (error: unknown): boolean => getErrorCode(error) === MAX_TIME_EXPIRED;
 
 export const isUnauthorized = (error: unknown): boolean => getErrorCode(error) === UNAUTHORIZED;
 

@@ -2,6 +2,7 @@ import { withTimeout } from '@colonnade/service-kit/scheduling';
 import { MongoError } from 'mongodb';
 import { type MongoClockState, readClock, readNewestClock } from './clock.ts';
 import type { Connection } from './connection.ts';
+import { isTimeLimitExceeded } from './errors.ts';
 import { createTermCheck, type LogPosition } from './term.ts';
 
 /**
@@ -78,7 +79,7 @@ function createPositionFinder({
 
 /**
  * Reads the committed clock once the majority has reached a position.
- * @returns undefined if MongoDB failed
+ * @returns undefined if MongoDB failed before the time limit
  */
 async function readClockAfter(
   { client, tables, limit }: Connection,
@@ -91,7 +92,8 @@ async function readClockAfter(
   try {
     return await readClock(tables, queryOptions);
   } catch (error) {
-    if (error instanceof MongoError) return undefined;
+    // A linearizable read would wait for the same majority, and double the time limit.
+    if (error instanceof MongoError && !isTimeLimitExceeded(error)) return undefined;
     throw error;
   }
 }

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
-import { MongoNetworkError } from 'mongodb';
+import { type Document, MongoNetworkError, MongoServerError, Timestamp } from 'mongodb';
 import { SCHEMA_VERSION } from '../migrations/mongo.ts';
 import { readNewestClock } from './clock.ts';
 import type { Connection } from './connection.ts';
+import { createFreshClockReader } from './fresh-clock.ts';
 import { createSnapshotReader } from './snapshot.ts';
 import { createWriteQueue } from './write-queue.ts';
 
@@ -117,4 +119,75 @@ test('if the read without a transaction fails, a transaction reads the rows', as
   });
   assert.equal((await read()).clock.tick, 5);
   assert.equal(find.mock.callCount(), 2);
+});
+
+/** Opens a reader that relies on the term of a simulated set, whose log grows by one write per tick. */
+async function openFreshReader(t: TestContext) {
+  // With time stopped, a busy machine cannot make an answer late.
+  t.mock.method(performance, 'now', () => 0);
+  const hosts = ['a:1', 'b:1', 'c:1'];
+  const set = { tick: 0, finds: [] as string[] };
+  const ask = t.mock.fn(async (): Promise<Document[]> => {
+    const opTime = { t: 1, ts: new Timestamp({ t: set.tick, i: 1 }) };
+    return hosts.map((me, index) => ({
+      me,
+      hosts,
+      isWritablePrimary: index === 0,
+      secondary: index > 0,
+      topologyVersion: { processId: me },
+      lastWrite: { opTime, majorityOpTime: opTime },
+    }));
+  });
+  const findOne = t.mock.fn(async (_: object, { session, readConcern }: Document) => {
+    set.finds.push(readConcern.level);
+    // A majority read may lag as far as its session allows.
+    const tick = readConcern.level === 'linearizable' ? set.tick : session.seconds;
+    return { schema_version: SCHEMA_VERSION, incarnation: 'one', tick, changes_floor: 0 };
+  });
+  const startSession = () => ({
+    seconds: 0,
+    advanceOperationTime({ t: seconds }: Timestamp) {
+      this.seconds = seconds;
+    },
+    async [Symbol.asyncDispose]() {},
+  });
+  const readClock = createFreshClockReader({
+    client: { startSession },
+    tables: { meta: { findOne } },
+    witnesses: { areKnown: () => true, ask },
+  } as unknown as Connection);
+  for (set.tick of [1, 2, 3, 4]) await readClock().then(() => nextTurn());
+  const read = async () => {
+    set.finds = [];
+    return [(await readClock()).tick, ...set.finds];
+  };
+  return { set, ask, findOne, read };
+}
+
+test("reads the clock again only when the primary's log has grown, and waits for its end", async (t) => {
+  const { set, read } = await openFreshReader(t);
+  assert.deepEqual(await read(), [4]);
+  set.tick = 5;
+  assert.deepEqual(await read(), [5, 'majority']);
+});
+
+for (const [problem, answer] of Object.entries({
+  refuses: () => Promise.reject(new MongoNetworkError('refused')),
+  hangs: () => Promise.withResolvers<Document[]>().promise,
+}))
+  test(`falls back to linearizable reads, and stops asking, when a member ${problem}`, async (t) => {
+    const { set, ask, read } = await openFreshReader(t);
+    ask.mock.resetCalls();
+    ask.mock.mockImplementation(answer);
+    for (set.tick of [5, 6, 7]) assert.deepEqual(await read(), [set.tick, 'linearizable']);
+    assert.equal(ask.mock.callCount(), 1);
+  });
+
+test('falls back if the majority read fails, but does not wait twice for a stalled majority', async (t) => {
+  const { set, findOne, read } = await openFreshReader(t);
+  set.tick = 5;
+  findOne.mock.mockImplementationOnce(() => Promise.reject(new MongoNetworkError('the primary is gone')));
+  assert.deepEqual(await read(), [5, 'linearizable']);
+  findOne.mock.mockImplementationOnce(() => Promise.reject(new MongoServerError({ code: 50 })));
+  await assert.rejects(read(), { code: 50 });
 });
