@@ -224,18 +224,21 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     await health.waitForFinding('disk', /The disk of MongoDB has \d+ MiB free/u);
   });
 
-  soakTest("a merger confirms the primary's term over TLS, with no privilege beyond its role", async () => {
+  soakTest("a merger confirms the primary's term with a client certificate and only its role", async () => {
     await using dir = await tempDir('certs');
     const { tls } = await createCertificates(dir.path);
-    await using mongo = await startReplicaSet({ tls, auth: () => true });
+    const clientFile = path.join(dir.path, 'client.pem');
+    await writeFile(clientFile, Buffer.concat([await readFile(tls.certFile), await readFile(tls.keyFile)]));
+    await using mongo = await startReplicaSet({ tls: { ...tls, clientFile }, auth: () => true });
+    const files = { tlsCAFile: tls.caFile, tlsCertificateKeyFile: clientFile };
     const database = generateDatabaseName();
     const auth = { username: 'root', password: 'root-password' };
-    await using anonymous = new MongoClient(mongo.url, { tlsCAFile: tls.caFile });
+    await using anonymous = new MongoClient(mongo.url, files);
     await anonymous.db('admin').command({ createUser: auth.username, pwd: auth.password, roles: ['root'] });
-    await using root = new MongoClient(mongo.url, { tlsCAFile: tls.caFile, auth });
+    await using root = new MongoClient(mongo.url, { ...files, auth });
     await root.db(database).command(buildMergerRole(database));
     await root.db(database).command({ createUser: 'merger', pwd: 'secret', roles: ['colonnade_merger'] });
-    const options = { url: mongo.url, database, tls: { caFile: tls.caFile } };
+    const options = { url: mongo.url, database, tls: { caFile: tls.caFile, certificateKeyFile: clientFile } };
     await useStore({ ...options, user: auth.username, password: auth.password });
     let commands = 0;
     const login = { user: 'merger', password: 'secret', authDatabase: database };
