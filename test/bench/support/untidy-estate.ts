@@ -8,14 +8,17 @@ import {
   type ResolvedTarget,
   rootTarget,
 } from '@colonnade/contracts';
+import type { BridgeClient } from '@colonnade/embedded';
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { fromPlain } from '@colonnade/value';
 import { MongoClient } from 'mongodb';
 import { toDocument } from '../../../packages/estate-store/src/mongo/rows.ts';
 import { COLLECTION_NAME_BY_TABLE } from '../../../packages/estate-store/src/mongo/table-names.ts';
-import { addSchema, type BenchStack, importRecords } from './bench-stack.ts';
+import { repeatConcurrently } from '../measure.ts';
+import { addSchema, type BenchStack, importRecords, requestPillar } from './bench-stack.ts';
 import { openBenchStore } from './fill-store.ts';
+import { requestSecrets } from './lookup-estate.ts';
 
 const MASTERS = ['east', 'west'] as const;
 const TEAMS = range(20).map((index) => `t${String(index).padStart(2, '0')}`);
@@ -54,12 +57,13 @@ function buildSettings() {
  * minions and the same pillars at every size. Collections, secrets and outlines are imported, which also grows the
  * audit log. The rest goes straight to the store, which is faster.
  * @param minions a multiple of 1,000
- * @returns each master's credentials, and the token of the protection's approver
+ * @returns the token of the protection's approver
  */
 export async function fillUntidyEstate(bench: BenchStack, minions: number) {
   const { api } = bench;
   const shape = computeShape(minions);
-  const masters = await Promise.all(MASTERS.map((master) => bench.addMaster(master)));
+  const bridges = new Map<string, BridgeClient>();
+  for (const master of MASTERS) bridges.set(master, bench.connectSealed(await bench.addMaster(master)));
   await importRecords(api, buildCollectionRecords(shape));
   await using store = await openBenchStore(bench.storeLocation);
   const { owner = '' } = (await store.getCollection('monitoring')) ?? {};
@@ -95,12 +99,13 @@ export async function fillUntidyEstate(bench: BenchStack, minions: number) {
     },
     { limitMs: PASSWORD_TIMEOUT_MS, everyMs: 200 },
   );
+  await compileEach(bridges, shape.minions);
   for (const service of buildServices(shape)) await api.call('POST', '/services', service);
   await api.call('POST', '/repositories', { id: 'main', owns: [{ kind: 'all' }] });
   const { value: lead } = await api.call('POST', '/tokens', { sub: 'lead', roles: ['viewer'] });
   const protection = { collection: 't01.app4', approvers: ['lead'] };
   await api.call('PUT', '/protections/prod', protection, { 'if-none-match': '*' });
-  return { masters, approverToken: (lead as { token: string }).token };
+  return { approverToken: (lead as { token: string }).token };
 }
 
 function range(count: number): number[] {
@@ -200,6 +205,25 @@ function buildSecretRecords({ sites, apps, services }: Shape): object[] {
       })),
     ),
   ];
+}
+
+/**
+ * Until a minion has compiled, it counts as a user of every lookup secret. Only the minions of `t07.app1` use
+ * `svc0/key0`.
+ */
+async function compileEach(bridges: ReadonlyMap<string, BridgeClient>, minions: readonly Minion[]) {
+  await repeatConcurrently({ count: minions.length, concurrency: 32 }, async (index) => {
+    const { id, master, app } = minions[index] as Minion;
+    const bridge = bridges.get(master) as BridgeClient;
+    const reply = await requestSecrets(
+      bridge,
+      id,
+      [app.id === 't07.app1' ? 'svc0/key0' : 'svc1/key0'],
+      10_000,
+    );
+    if (!reply.ok) throw new Error(`${id}: ${reply.error.message}`);
+    await requestPillar(bridge, id);
+  });
 }
 
 /** Half of the services follow the estate, and the others follow their neighbor. None collects its events. */

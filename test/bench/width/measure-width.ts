@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { tempDir } from '@colonnade/test-support/temp';
+import { waitFor } from '@colonnade/test-support/wait-for';
 import { launchBrowser } from '../../console/browser.ts';
 import { type BenchOptions, type BenchRow, tryMeasure } from '../figure.ts';
 import { type BenchStore, NO_RATE_LIMIT, startBenchStack, useBundles } from '../support/bench-stack.ts';
@@ -73,6 +74,6 @@ async function buildEstate(
   await bench.stack.hooks.kill('SIGTERM');
   const { approverToken } = await fillUntidyEstate(bench, minions);
   await bench.stack.hooks.restart();
-  await bench.api.call('POST', '/generations', { all: true });
+  await waitFor('hook-runner', () => bench.api.call('POST', '/generations', { all: true }));
   return await openWorkplace(bench, dir, approverToken);
 }
