@@ -256,7 +256,10 @@ const chapters = {
         git -C estate init -q; git -C estate add .; git -C estate commit -qm 'Change a port'`,
     },
     ...needing('every record', 'apply estate --yes'),
-    ...needing('every record', 'render estate --out pillar --master east --grains grains.json'),
+    ...needing(
+      'every record',
+      'render estate --out pillar --master east --minion t07-app1-0.example --grains grains.json',
+    ),
     'repository get main',
     'repository list',
     'repository delete main --yes',
