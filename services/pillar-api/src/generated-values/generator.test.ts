@@ -38,7 +38,7 @@ test('after a write to a collection or minion, the generator looks only at the m
   };
   const listScanned = async () => {
     snapshot.mock.resetCalls();
-    t.mock.timers.tick(60_000);
+    t.mock.timers.tick(10_000);
     while (await generator.isDue()) await generator.run({ signal: t.signal } as JobRoundContext);
     const scopes = snapshot.mock.calls.flatMap((call) => call.arguments[0].scopes);
     return scopes.flatMap((scope) => /^minion_id:(.)/u.exec(scope)?.[1] ?? []).join();
@@ -61,6 +61,13 @@ test('after a write to a collection or minion, the generator looks only at the m
   assert.equal(await listScannedAfter(putMasterEnvs([])), '');
   assert.equal(await listScannedAfter(copy('dev')), '', 'no master lists the environment');
   assert.equal(await listScannedAfter(putMasterEnvs(['dev'])), 'a,b');
+  const putUnusedMaster = (envs: string[], expect?: 'absent'): Mutation => ({
+    kind: 'master.put',
+    expect,
+    record: { id: 'unused', envs, tokenIds: [], onUnknownMinion: 'refuse' },
+  });
+  await estate.write([putUnusedMaster([], 'absent')]);
+  assert.equal(await listScannedAfter(putUnusedMaster(['dev'])), '');
 
   const lookup = (scope: string, value: object) => createPillar(scope, 'colonnade_secret/db', value);
   const override = lookup('web', { '!sealed': '0123456789abcdef' });

@@ -11,7 +11,7 @@ import {
 } from '@colonnade/contracts';
 import type { PillarAddress, PillarRecord } from '@colonnade/estate-store';
 import { BASE_ENV, unlessInvalid } from '@colonnade/merge';
-import type { Estate } from '../estate/estate.ts';
+import { type Estate, iterateRows } from '../estate/estate.ts';
 import type { RecordChange, StoredChange } from '../estate/pipeline-types.ts';
 import { formatMinionKey, includeDescendants } from '../minions/reach.ts';
 import { listRecipeSources } from './slots.ts';
@@ -25,6 +25,8 @@ export type PendingChanges = {
   minions: Set<string>;
   /** Scopes whose minions have other scopes now. */
   scopes: Set<string>;
+  /** Masters whose environments have changed. */
+  masters: Set<string>;
   /** Written pillars that may have an outline. */
   pids: Set<string>;
   /** Where pillars used to be, which may have overridden a recipe. */
@@ -32,11 +34,11 @@ export type PendingChanges = {
 };
 
 export function createPendingChanges(): PendingChanges {
-  return { minions: new Set(), scopes: new Set(), pids: new Set(), vacated: [] };
+  return { minions: new Set(), scopes: new Set(), masters: new Set(), pids: new Set(), vacated: [] };
 }
 
-export function countPendingChanges({ minions, scopes, pids, vacated }: PendingChanges): number {
-  return minions.size + scopes.size + pids.size + vacated.length;
+export function countPendingChanges({ minions, scopes, masters, pids, vacated }: PendingChanges): number {
+  return minions.size + scopes.size + masters.size + pids.size + vacated.length;
 }
 
 /** @param hasRecipes false if only a new recipe can make a value necessary */
@@ -59,13 +61,12 @@ export function addPendingChange(
 
 /** A new reference, a removed override, a moved collection or a new environment can bring a recipe to more minions. */
 function addRecord(
-  { scopes, pids, vacated }: PendingChanges,
+  { scopes, masters, pids, vacated }: PendingChanges,
   { kind, id, before, after }: RecordChange,
 ): void {
   if (kind === 'collection' && before && after && before.parentId !== after.parentId)
     scopes.add(collectionEnv(id));
-  if (kind === 'master' && before && after && !isDeepStrictEqual(before.envs, after.envs))
-    scopes.add(BASE_ENV);
+  if (kind === 'master' && before && after && !isDeepStrictEqual(before.envs, after.envs)) masters.add(id);
   if (kind !== 'pillar') return;
   if (after && hasOutline(after.value)) pids.add(id);
   if (before && (before.pillarenv !== after?.pillarenv || before.name !== after.name))
@@ -92,6 +93,9 @@ export async function findMinionsToCheck(
   for (const { pillarenv, name } of [...outlines, ...pending.vacated])
     if (!scopes.has(pillarenv) && !(await isSelfContainedLookup(store, name))) scopes.add(pillarenv);
   const minions = new Set(pending.minions);
+  for (const master of pending.masters)
+    for await (const minion of iterateRows((page) => store.listMinions({ master }, page)))
+      minions.add(formatMinionKey(minion));
   const collections: string[] = [];
   for (const scope of scopes) {
     const env = parseEnv(scope);
