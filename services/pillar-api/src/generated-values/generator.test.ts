@@ -78,8 +78,14 @@ test('after a write to a collection or minion, the generator looks only at the m
     'a',
   );
 
-  const imported = [copy('b.example'), createPillar('base', 'plain', 1)];
-  await estate.write(imported);
-  generator.onWritten({ mutations: [], records: [], bulkPids: imported.map(({ record }) => record.pid) });
-  assert.equal(await listScanned(), 'b');
+  const listScannedAfterImport = async (...imported: ReturnType<typeof createPillar>[]) => {
+    await estate.write(imported);
+    generator.onWritten({ mutations: [], records: [], bulkPids: imported.map(({ record }) => record.pid) });
+    return await listScanned();
+  };
+  assert.equal(await listScannedAfterImport(copy('b.example'), createPillar('base', 'plain', 1)), 'b');
+
+  const mergeDeeply = (scope: string) => createPillar(scope, 'colonnade_merge', { copy: 'deep' });
+  assert.equal(await listScannedAfter(mergeDeeply('web')), 'a');
+  assert.equal(await listScannedAfterImport(mergeDeeply('b.example')), 'b');
 });

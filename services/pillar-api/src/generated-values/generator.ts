@@ -13,7 +13,7 @@ import {
   countPendingChanges,
   createPendingChanges,
   findMinionsToCheck,
-  readWrittenOutlines,
+  readWrittenPillars,
 } from './pending-changes.ts';
 import { buildSharedSlot, listRecipeSources, type RecipeSource } from './slots.ts';
 
@@ -109,10 +109,10 @@ export function createGeneratedValueScheduler(
   const runPartialPass = async (round: JobRoundContext): Promise<void> => {
     const changes = pending;
     pending = createPendingChanges();
-    const outlines = await readWrittenOutlines(store, changes);
-    const sources = outlines.flatMap(listRecipeSources);
+    const written = await readWrittenPillars(store, changes);
+    const sources = written.flatMap(listRecipeSources);
     mayHaveRecipes ||= sources.length > 0;
-    const minions = await findMinionsToCheck(store, changes, mayHaveRecipes ? outlines : []);
+    const minions = await findMinionsToCheck(store, changes, mayHaveRecipes ? written : []);
     // Only a full pass can tell the health check that a failure is over.
     const mayEndFailure = lastPass?.isUnfinished && countPendingChanges(changes) > changes.minions.size;
     if (minions === undefined || mayEndFailure || sources.some(isUnreported)) scheduleAt(0);

@@ -5,6 +5,7 @@ import {
   hasOutline,
   LIMITS,
   LOOKUP_PILLAR_PREFIX,
+  MERGE_OPTIONS_PILLAR,
   parseEnv,
   readOutline,
   toLookupPillarName,
@@ -27,7 +28,7 @@ export type PendingChanges = {
   scopes: Set<string>;
   /** Masters whose environments have changed. */
   masters: Set<string>;
-  /** Written pillars that may have an outline. */
+  /** Written pillars that may lead to a recipe. */
   pids: Set<string>;
   /** Where pillars used to be, which may have overridden a recipe. */
   vacated: Place[];
@@ -68,29 +69,34 @@ function addRecord(
     scopes.add(collectionEnv(id));
   if (kind === 'master' && before && after && !isDeepStrictEqual(before.envs, after.envs)) masters.add(id);
   if (kind !== 'pillar') return;
-  if (after && hasOutline(after.value)) pids.add(id);
+  if (after && canLeadToRecipe(after)) pids.add(id);
   if (before && (before.pillarenv !== after?.pillarenv || before.name !== after.name))
     vacated.push({ pillarenv: before.pillarenv, name: before.name });
 }
 
-/** Reads the written pillars that have an outline now. */
-export async function readWrittenOutlines(store: Store, { pids }: PendingChanges): Promise<PillarRecord[]> {
-  const outlines: PillarRecord[] = [];
+/** Merge options can uncover a recipe that was overridden. */
+function canLeadToRecipe({ name, value }: Pick<PillarRecord, 'name' | 'value'>): boolean {
+  return hasOutline(value) || name === MERGE_OPTIONS_PILLAR;
+}
+
+/** Reads the written pillars that can lead to a recipe now. */
+export async function readWrittenPillars(store: Store, { pids }: PendingChanges): Promise<PillarRecord[]> {
+  const written: PillarRecord[] = [];
   for (const unread = [...pids]; unread.length > 0;) {
     const pillars = await store.pickPillars({ pid: unread.splice(0, LIMITS.batchPillars) });
-    outlines.push(...pillars.filter(({ value }) => hasOutline(value)));
+    written.push(...pillars.filter(canLeadToRecipe));
   }
-  return outlines;
+  return written;
 }
 
 /** Returns the minions that may need other values now, as `master/id`, or undefined if any minion may. */
 export async function findMinionsToCheck(
   store: Store,
   pending: PendingChanges,
-  outlines: readonly PillarRecord[],
+  written: readonly PillarRecord[],
 ): Promise<string[] | undefined> {
   const scopes = new Set(pending.scopes);
-  for (const { pillarenv, name } of [...outlines, ...pending.vacated])
+  for (const { pillarenv, name } of [...written, ...pending.vacated])
     if (!scopes.has(pillarenv) && !(await isSelfContainedLookup(store, name))) scopes.add(pillarenv);
   const minions = new Set(pending.minions);
   for (const master of pending.masters)
