@@ -185,6 +185,9 @@ export function testFleet(create: h.CreateHarness): void {
         later.rows.map(({ id }) => id),
         ['old-web-1'],
       );
+      await h.writeTick(store, h.putMinion('m1', '0', ['c1', 'c2']));
+      const first = await store.listMinions({ collections: ['c1', 'c2'] }, page);
+      assert.equal(first.next, 'm1/0', 'who is in both takes one place on a page');
     });
   });
 
