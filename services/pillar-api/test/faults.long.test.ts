@@ -107,6 +107,18 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
     assert.equal(toPlainBody(await reveal()).value, SECRET);
   });
 
+  test('a write that starts early does not commit while its record hangs', async () => {
+    const before = await readTick();
+    await world.bus.nats.kill('SIGSTOP');
+    try {
+      assertProblem(await createPlain('hanging'), 503, 'audit_unavailable');
+    } finally {
+      await world.bus.nats.kill('SIGCONT');
+    }
+    assert.equal(await readTick(), before);
+    await waitFor('NATS to be back', async () => (await reveal()).status === 200);
+  });
+
   test('without NATS, reads keep working, everything else is rejected, and readiness fails', async () => {
     await world.bus.nats.kill('SIGKILL');
     await waitFor('readiness to end', async () => (await fetchReadyStatus()) === 503);
