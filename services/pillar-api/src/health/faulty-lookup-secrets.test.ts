@@ -24,7 +24,8 @@ test('only the lookup secrets that have changed or were faulty are read again', 
     },
   } satisfies EstateStore);
   const findNames = async () => (await find()).map(({ pillar }) => pillar.name).sort();
-  const [a, b] = [`${LOOKUP_PILLAR_PREFIX}a`, `${LOOKUP_PILLAR_PREFIX}b`];
+  const a = `${LOOKUP_PILLAR_PREFIX}a`;
+  const b = `${LOOKUP_PILLAR_PREFIX}b`;
   const first = createPillar('base', a, 'visible');
   await write([first, createPillar('base', 'old', 1)]);
   assert.deepEqual(await findNames(), [a]);
