@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { hash, randomBytes, randomUUID } from 'node:crypto';
 import { after, test } from 'node:test';
+import { openSqliteStore } from '@colonnade/estate-store';
 import { startOidcIssuer } from '@colonnade/test-support/oidc/issuer';
 import {
   type ApiUser,
@@ -14,6 +15,7 @@ import {
   sendOk,
 } from '@colonnade/test-support/pillar-api/review-requests';
 import { startTeamsWorld } from '@colonnade/test-support/pillar-api/teams';
+import { sweepSignIns } from '../src/identity/sign-ins.ts';
 
 const VERIFIER = randomBytes(32).toString('base64url');
 
@@ -59,6 +61,34 @@ test('the approval of someone who has left the group no longer counts, although 
   const leaver = await signIn('leaver', 'contractors');
   assertRefused(await apply(dev, id), 409, /needs 1 approval, and has 0.*left its group/u);
   assertRefused(await approve(leaver, id), 403, /not among its approvers: the group web/u);
+});
+
+test("signing out neither revives a leaver's approval nor ends a member's", async () => {
+  await using store = await openSqliteStore({ path: teams.world.storePath });
+  const signOut = async (user: ApiUser) => {
+    assert.equal((await sendAs(user, 'DELETE /sign-in')).status, 204);
+    await sweepSignIns(store, { trustedNowMs: Date.now });
+  };
+  const id = await propose(dev, 'web');
+  assert.equal((await approve(await signIn('mover', 'web'), id)).status, 200);
+  await signOut(await signIn('mover', 'contractors'));
+  assertRefused(await apply(dev, id), 409, /needs 1 approval, and has 0.*left its group/u);
+  const member = await signIn('member', 'web');
+  assert.equal((await approve(member, id)).status, 200);
+  await signOut(member);
+  assert.equal((await apply(dev, id)).status, 200);
+  await sweepSignIns(store, { trustedNowMs: Date.now });
+  assert.deepEqual(
+    (await store.listTokens()).filter(({ sub }) => sub === 'mover' || sub === 'member'),
+    [],
+  );
+});
+
+test('someone who is refused a sign-in for having no role left loses their approvals', async () => {
+  const id = await propose(dev, 'web');
+  assert.equal((await approve(await signIn('gone', 'web'), id)).status, 200);
+  await assert.rejects(signIn('gone', 'alumni'));
+  assertRefused(await apply(dev, id), 409, /needs 1 approval, and has 0/u);
 });
 
 test("an unmapped group is refused, and one that can't read the minions is reported", async () => {

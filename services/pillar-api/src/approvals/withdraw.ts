@@ -73,7 +73,34 @@ async function withdrawFrom(
     const kept = await buildKeptContent(store, proposal.id);
     return buildProposalWrite(endProposal(proposal, 'closed', by, reason), event, kept);
   }
+  return { mutations: buildApprovalRemoval(proposal, by, isAffected) };
+}
+
+/**
+ * Drops the affected people's approvals, but leaves their own proposals open.
+ * @throws ColonnadeError if the store fails
+ */
+export async function dropApprovals(
+  estate: Pick<Estate, 'store' | 'submit'>,
+  by: string,
+  isAffected: Withdrawal['isAffected'],
+): Promise<void> {
+  const findProposals = async () =>
+    (await readOpenProposals(estate.store)).filter(({ approvals }) =>
+      approvals.some(({ person }) => isAffected(person)),
+    );
+  while ((await findProposals()).length > 0)
+    await estate.submit(async () => ({
+      door: 'settings',
+      actor: createRequestlessActor(by),
+      mutations: (await findProposals())
+        .slice(0, PROPOSALS_PER_WRITE)
+        .flatMap((proposal) => buildApprovalRemoval(proposal, by, isAffected)),
+    }));
+}
+
+function buildApprovalRemoval(proposal: Proposal, by: string, isAffected: Withdrawal['isAffected']) {
   const approvals = proposal.approvals.filter(({ person }) => !isAffected(person));
   // The proposal stays open, so it sends no event.
-  return { mutations: buildProposalWrite({ ...proposal, approvals }, event).mutations };
+  return buildProposalWrite({ ...proposal, approvals }, { type: 'proposal.closed', by }).mutations;
 }

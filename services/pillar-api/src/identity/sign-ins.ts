@@ -20,7 +20,9 @@ import {
   type TokenDraft,
 } from '../auth/api-token.ts';
 import type { Principal } from '../auth/authenticate.ts';
+import { isSameIdentity } from '../auth/person.ts';
 import type { Estate } from '../estate/estate.ts';
+import { readOpenProposals } from '../estate/stored-proposals.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import { endWiderSignIns } from './demotion.ts';
 
@@ -159,15 +161,38 @@ export async function removeSignInsFromKms(
 
 /** @throws ColonnadeError if the store fails */
 export async function sweepSignIns(
-  store: Pick<EstateStore, 'listTokens' | 'write'>,
+  store: Pick<EstateStore, 'listTokens' | 'listProposals' | 'write'>,
   dateGuard: DateGuard,
 ): Promise<'more' | undefined> {
   const atMs = dateGuard.trustedNowMs();
   if (atMs === undefined) return undefined;
-  const mutations = buildExpiredTokenDeletions((await store.listTokens()).filter(isSignIn), atMs);
+  const signIns = (await store.listTokens()).filter(isSignIn);
+  if (signIns.every((token) => isTokenLive(token, atMs))) return undefined;
+  const needed = await findSignInsThatProposalsNeed(store, signIns);
+  const mutations = buildExpiredTokenDeletions(
+    signIns.filter((token) => !needed.has(token)),
+    atMs,
+  );
   if (mutations.length === 0) return undefined;
   await store.write({ by: 'pillar-api', mutations, events: [], atMs });
   return mutations.length === SWEEP_BATCH_SIZE ? 'more' : undefined;
+}
+
+/**
+ * A person's newest sign-in decides whether their open proposals and approvals still count. Without it, they would get
+ * back the roles and groups that they had at the time.
+ */
+async function findSignInsThatProposalsNeed(
+  store: Pick<EstateStore, 'listProposals'>,
+  signIns: readonly ApiTokenRecord[],
+) {
+  const newestFirst = signIns.toSorted((a, b) => b.createdAtMs - a.createdAtMs);
+  const people = (await readOpenProposals(store))
+    .flatMap(({ author, approvals }) => [author, ...approvals.map(({ person }) => person)])
+    .filter(({ identity }) => identity?.kind === 'person');
+  return new Set(
+    people.map(({ identity }) => newestFirst.find((token) => isSameIdentity(token.identity, identity))),
+  );
 }
 
 /** Builds the deletions for the expired tokens in a list, up to the limit for one write. */

@@ -1,6 +1,8 @@
 import { ColonnadeError, LIMITS, type SignInSettings, toColonnadeError } from '@colonnade/contracts';
-import { type LoggedClaims, signInNotConfiguredError } from '@colonnade/identity';
+import { type LoggedClaims, PersonWithoutRole, signInNotConfiguredError } from '@colonnade/identity';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
+import { dropApprovals } from '../approvals/withdraw.ts';
+import { isSameIdentity } from '../auth/person.ts';
 import {
   type DecodedOperationPart,
   implement,
@@ -49,9 +51,14 @@ export function signInRoutes(deps: RouteDeps): readonly (Route | OpenRoute)[] {
       if ('pending' in proof) return { status: 202, body: proof };
       const seenClaims: LoggedClaims = {};
       const { token, record } = await signIn(deps, proof, body.ci ?? null, call, seenClaims).catch(
-        (error) => {
+        async (error) => {
           const reason = toColonnadeError(error).message;
           deps.telemetry.signInFailed({ requestId: call.auditID, rule: body.ci, why: reason, ...seenClaims });
+          // No newer sign-in will show that their groups are gone.
+          if (error instanceof PersonWithoutRole)
+            await dropApprovals(deps.estate, 'pillar-api', ({ identity }) =>
+              isSameIdentity(identity, error.identity),
+            );
           throw error;
         },
       );
