@@ -25,6 +25,7 @@ export type WorkloadIdentity = {
   kid: string;
   /** The key version that signed the first token in this chain of renewals, according to the token. */
   gen: number | undefined;
+  issuedAtMs: number;
   expiresAtMs: number;
 };
 
@@ -171,7 +172,7 @@ function parseIdentity(payload: JWTPayload, kid: string): WorkloadIdentity {
   if (sub !== workloadTokenSubject(workload))
     throw createIdentityError('has a subject that does not match its workload');
   if (exp - iat > WORKLOAD_LIFETIME_S) throw createIdentityError('has a longer lifetime than is allowed');
-  return { workload, sub, jti, sid, kid, gen, expiresAtMs: exp * 1000 };
+  return { workload, sub, jti, sid, kid, gen, issuedAtMs: iat * 1000, expiresAtMs: exp * 1000 };
 }
 
 function createIdentityError(reason: string): ColonnadeError {

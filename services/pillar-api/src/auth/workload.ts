@@ -4,6 +4,7 @@ import {
   HOST_KEY_PATTERN,
   type Permission,
   WORKLOAD_AUDIENCE,
+  WORKLOAD_SKEW_S,
   type Workload,
 } from '@colonnade/contracts';
 import { type EstateStore, isLiveTask } from '@colonnade/estate-store';
@@ -71,13 +72,15 @@ export function createWorkloadAuthenticator(
 
 async function isWorkloadActive(
   store: StateStore,
-  { workload, sid }: WorkloadIdentity,
+  { workload, sid, issuedAtMs }: WorkloadIdentity,
   nowMs: number,
 ): Promise<boolean> {
   switch (workload.kind) {
     case 'task': {
       const task = await store.getTask(workload.task);
       if (task?.templateId !== workload.template || !isLiveTask(task, nowMs)) return false;
+      // An import can reuse the ID of a deleted task. A token's time is rounded down to a second.
+      if (task.createdAtMs >= issuedAtMs + (WORKLOAD_SKEW_S + 1) * 1000) return false;
       // A token that a master delivered is valid only as long as that master's enrolment.
       return sid === undefined || (await store.listMasters()).some(({ tokenIds }) => tokenIds.includes(sid));
     }
