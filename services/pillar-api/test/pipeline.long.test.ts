@@ -464,6 +464,22 @@ describe('narrow roles', () => {
     assertDenied(await undo(control, editor, IF_ABSENT), /pillar:salt-control/u);
   });
 
+  test('a rename never deletes leftover values that the caller may not reveal', async () => {
+    await addCollection('left');
+    await addMinion('left-1', ['left']);
+    await addMinion('bare-1', []);
+    const { pid } = await addPillar('left', 'app_keys', { outline: buildRecipes(1) });
+    const leftover = await waitFor('the value', async () => (await listGenerated('left-1'))[0], {
+      limitMs: 120_000,
+    });
+    expectOk(await send('DELETE', `/pillars/${pid}`));
+    const url = `${toMinionUrl('left-1')}/move`;
+    assertDenied(await send('POST', url, { id: 'left-2' }, editor), /1 leftover generated value/u);
+    expectOk(await send('POST', `${toMinionUrl('bare-1')}/move`, { id: 'bare-2' }, editor));
+    expectOk(await send('POST', url, { id: 'left-2' }));
+    assert.equal((await listGenerated('left-2'))[0]?.pid, leftover.pid);
+  });
+
   test('values whose recipe is gone stay, an admin can delete them, and they do not block a rename', async () => {
     for (const count of [70, 140, 210]) {
       const { pid } = await addPillar('db', 'app_keys', { outline: buildRecipes(70) }, narrow);

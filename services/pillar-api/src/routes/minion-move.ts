@@ -107,9 +107,8 @@ async function buildInventoryCopy(
 }
 
 /**
- * Returns the pillars to move. Generated values whose recipe is gone are included if possible, but never block the
- * move.
- * @throws ColonnadeError `conflict` if the pillars do not fit in one transaction
+ * Returns the pillars to move. Generated values whose recipe is gone are included if they fit.
+ * @throws ColonnadeError `conflict` if the pillars do not fit in one transaction | `forbidden`
  */
 async function findPillarsToMove(estate: Estate, principal: Principal, minion: MinionKey) {
   const measureBytes = (batch: readonly PillarRecord[]) =>
@@ -118,8 +117,12 @@ async function findPillarsToMove(estate: Estate, principal: Principal, minion: M
     batch.length <= LIMITS.batchPillars && measureBytes(batch) <= LIMITS.batchBytes;
   const allPillars = await readMinionScopePillars(estate.store, minion);
   const orphans = new Set(await findOrphanedValues(estate.store, allPillars));
-  if (fitsInBatch(allPillars) && [...orphans].every(await createPermissionFilter(principal, 'secret:reveal')))
-    return allPillars;
+  if (![...orphans].every(await createPermissionFilter(principal, 'secret:reveal')))
+    throw new ColonnadeError(
+      'forbidden',
+      `the minion has ${formatQuantity(orphans.size, 'leftover generated value')}, which only someone with secret:reveal can move. An admin can also remove leftover values with "colonnade pillar delete"`,
+    );
+  if (fitsInBatch(allPillars)) return allPillars;
   const pillars = allPillars.filter((pillar) => !orphans.has(pillar));
   if (fitsInBatch(pillars)) return pillars;
   throw new ColonnadeError(
