@@ -36,7 +36,7 @@ export { buildConfirmationPrompt, listDeploymentChanges, planDeployment } from '
 export { recoverFilesFromHosts } from './recover.ts';
 export { getClientUrl, warnAboutRehearsal } from './rehearsal.ts';
 export { repairHost } from './repair-host.ts';
-export { adviseOnDeletedPlainKey, adviseOnSafeCopy } from './root-key/advice.ts';
+export { adviseOnSafeCopy, checkPlainKeyDeletion } from './root-key/advice.ts';
 export { deletePlainKeys, listLeftoverPlainKeys } from './root-key/protect.ts';
 export { findApiUrl, getApiToken } from './servers/http.ts';
 export { listNewIssuers } from './sign-in-issuers.ts';

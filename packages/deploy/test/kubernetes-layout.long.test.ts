@@ -19,7 +19,7 @@ import { ESTATE_FILE } from '../src/backup/manifest.ts';
 import { runDoctor } from '../src/doctor.ts';
 import { openInstallation } from '../src/installation.ts';
 import { addMaster } from '../src/masters.ts';
-import { adviseOnDeletedPlainKey } from '../src/root-key/advice.ts';
+import { checkPlainKeyDeletion } from '../src/root-key/advice.ts';
 import { warnAboutUnusedKeysIfAccepted } from '../src/root-key/unused-secrets.ts';
 import { writePrivateFile } from '../src/secrets.ts';
 import { computeDigest } from '../src/text.ts';
@@ -387,22 +387,22 @@ mkdir -p volume/nats; touch works volume/nats/data volume/.owner`);
     assert.ok(existsSync(folder.getPath('volume/nats')));
   });
 
-  test('--delete-plain-key warns unless crypto-kms runs with the protected key', async (t) => {
+  test('--delete-plain-key is refused while crypto-kms runs without the protected key', async (t) => {
     const folder = await createFolder(t);
     fakeProgram(t, folder, 'kubectl', `*'get secret '*) cat secret ;;\n*) cat workload ;;`);
-    assert.match(String(await adviseOnDeletedPlainKey(folder.open())), /could not check/u);
+    assert.match(String(await checkPlainKeyDeletion(folder.open())), /could not check.*age -d/u);
     const workload = folder.readManifests('crypto-kms.yaml').find(({ kind }) => kind === 'StatefulSet');
     const advise = async (data: object, readyReplicas = 1) => {
       const status = { updatedReplicas: 1, readyReplicas };
       writePrivateFile(folder.getPath('workload'), JSON.stringify({ ...workload, status }));
       writePrivateFile(folder.getPath('secret'), JSON.stringify({ data }));
-      return String(await adviseOnDeletedPlainKey(folder.open()));
+      return String(await checkPlainKeyDeletion(folder.open()));
     };
     const plainData = folder.findSecret('crypto-kms').data;
     const protectedData = { ...plainData, '0.root-key.id': '' };
-    assert.match(await advise(plainData), /^warning: .*age -d/u);
-    assert.match(await advise(protectedData, 0), /^warning/u);
-    assert.match(await advise({ ...protectedData, digest: btoa('newer') }), /^warning/u);
+    await assert.rejects(advise(plainData), /not running with the protected key/u);
+    await assert.rejects(advise(protectedData, 0), { code: 'conflict' });
+    await assert.rejects(advise({ ...protectedData, digest: btoa('newer') }), { code: 'conflict' });
     assert.equal(await advise(protectedData), '');
   });
 });

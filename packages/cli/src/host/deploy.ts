@@ -165,6 +165,8 @@ export const DEPLOY_COMMANDS = [
           'misconfigured',
           '--delete-plain-key needs "root_key" in colonnade.yaml, because the plain file is the only copy',
         );
+      const hasKeyToDelete = shouldDeletePlainKey && deploy.listLeftoverPlainKeys(site).length > 0;
+      const deletionAdvice = hasKeyToDelete ? await deploy.checkPlainKeyDeletion(site) : [];
       await deploy.checkBootstrapTokenRetirement(site, options.renew);
       await deploy.requireRecoveryKeyProof(site);
       const clusterCopy = await deploy.checkClusterCopy(site);
@@ -178,7 +180,7 @@ export const DEPLOY_COMMANDS = [
       if (shouldDeletePlainKey && deploy.listLeftoverPlainKeys(site).length > 0) {
         deploy.deletePlainKeys(site);
         session.out.note('The plain root key has been deleted from "secrets".');
-        for (const advice of await deploy.adviseOnDeletedPlainKey(site)) session.out.note(advice);
+        for (const advice of deletionAdvice) session.out.note(advice);
       }
       await deploy.addFolderCopyToFiles(site, args.dir, clusterCopy);
       for (const advice of deploy.adviseOnSafeCopy(site)) session.out.note(advice);

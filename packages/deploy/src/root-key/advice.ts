@@ -1,4 +1,5 @@
 // Tells the operator when a copy of the root key is outdated, or may still be needed.
+import { ColonnadeError } from '@colonnade/contracts';
 import { kubectl } from '../backup/pods.ts';
 import type { Installation } from '../installation.ts';
 import { getSecretName } from '../runtimes/kubernetes/root-key.ts';
@@ -16,20 +17,24 @@ export function adviseOnSafeCopy(site: Installation): string[] {
   ];
 }
 
-/** Returns the way back to the plain key, unless crypto-kms is known to run with the protected one. */
-export async function adviseOnDeletedPlainKey(site: Installation): Promise<string[]> {
+/**
+ * Returns the way back to the plain key, unless crypto-kms is known to run with the protected one.
+ * @throws ColonnadeError `conflict` if it is known not to
+ */
+export async function checkPlainKeyDeletion(site: Installation): Promise<string[]> {
   const signal = AbortSignal.any([site.signal, AbortSignal.timeout(CLUSTER_TIMEOUT_MS)]);
   // `deploy files` requires neither kubectl nor SSH.
   const isRunning = site.config.kubernetes
     ? await isProtectedKeyRolledOut({ ...site, signal }).catch(() => undefined)
     : undefined;
   if (isRunning) return [];
-  const finding =
-    isRunning === false
-      ? 'warning: crypto-kms is not running with the protected key yet'
-      : 'This command could not check that crypto-kms runs with the protected key';
+  if (isRunning === false)
+    throw new ColonnadeError(
+      'conflict',
+      'nothing was changed: crypto-kms is not running with the protected key yet. Run this without --delete-plain-key, apply the files, and wait for the rollout',
+    );
   return [
-    `${finding}. If it cannot decrypt that key, your recovery key can: age -d -i FILE ${site.secrets.path('root-key.age')}`,
+    `This command could not check that crypto-kms runs with the protected key. If it cannot decrypt that key, your recovery key can: age -d -i FILE ${site.secrets.path('root-key.age')}`,
   ];
 }
 
