@@ -29,6 +29,7 @@ import { warnAboutPlacement } from './hosts/placement-risks.ts';
 import { createMissingSecrets, runPreflightChecks } from './hosts/prepare.ts';
 import { listHostsWithoutRelease, type ReleaseLocation } from './hosts/release.ts';
 import { recordUnreachableHosts } from './hosts/unreachable-hosts.ts';
+import { warnAboutNewIdentityIssuer } from './identity-issuer.ts';
 import {
   filterReachable,
   getInstanceName,
@@ -173,6 +174,7 @@ export async function planDeployment(
   // Growing installs every process again, and takes its data along.
   const kept = movesData ? [] : installed;
   const uncheckedEffects = await checkUpgrade(site, upgrade);
+  warnAboutNewIdentityIssuer(site, installed);
   warnAboutOldCa(site);
   warnIfSaltRejectsCa(site);
   await warnAboutPlacement(site, kept);

@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { statfsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
-import { shellQuote } from '@colonnade/contracts/shell-quote';
 import { isEstateRestored } from '../backup/estate.ts';
 import { hasState } from '../backup/load.ts';
 import { assertNatsCanLoad } from '../backup/nats-version.ts';
@@ -15,6 +14,7 @@ import { listInstancePorts } from '../hosts/ports.ts';
 import { runPreflightChecks } from '../hosts/prepare.ts';
 import type { ReleaseLocation } from '../hosts/release.ts';
 import { runOnHost } from '../hosts/shell.ts';
+import { changesIdentityIssuer } from '../identity-issuer.ts';
 import { type Installation, listInstances } from '../installation.ts';
 import { PARTS, SERVER_PROGRAMS, STATE_ROOT, THIRD_PARTY_SERVERS } from '../parts.ts';
 import { requireEmptyDatabase } from '../servers/external-mongodb.ts';
@@ -58,10 +58,7 @@ export function assertOnlyGrowing(
   if (missingHost !== undefined)
     throw createGrowthRefusal(`${missingHost} is unreachable, and growing needs every host`);
   const dropsExchange = !site.config.exchange && installed.some(({ part }) => part === 'exchange');
-  const changesIssuer = installed.some(
-    ({ part, files }) =>
-      part === 'crypto-kms' && !files.start?.includes(`KMS_IDENTITY_ISSUER=${shellQuote(site.url)}\n`),
-  );
+  const changesIssuer = changesIdentityIssuer(site, installed);
   const changes = [
     ...(isUpgrade ? [`upgrade to ${site.version}`] : []),
     ...replaced.map((name) => `replace ${name}`),
