@@ -43,22 +43,30 @@ import {
  */
 const MAX_BUILT_BYTES = LIMITS.referenceChain * LIMITS.referenceBytes;
 
+/** Like `resolveMarker`, for a caller that catches its errors and continues. */
+export function attemptMarker(state: ResolverState, marker: ValueObject): ResolvedNode {
+  const depth = state.inProgress.length;
+  try {
+    return resolveMarker(state, marker);
+  } finally {
+    state.inProgress.length = depth;
+  }
+}
+
+/** An error leaves `inProgress` to `attemptMarker`, because unwinding a long chain step by step is slow. */
 export function resolveMarker(state: ResolverState, marker: ValueObject): ResolvedNode {
   const cached = state.resolved.get(marker);
   if (cached !== undefined) return cached;
-  if (state.inProgress.has(marker)) throw new Unresolvable(CYCLE_REASON);
+  if (state.inProgress.includes(marker)) throw new Unresolvable(CYCLE_REASON);
   // The longest chain may end in a generated value and the secret field inside it.
-  if (state.inProgress.size > LIMITS.referenceChain + 2) throw new Unresolvable(CHAIN_TOO_LONG_REASON);
-  state.inProgress.add(marker);
-  try {
-    const result = evaluateMarker(state, marker);
-    if (result.chain > LIMITS.referenceChain) throw new Unresolvable(CHAIN_TOO_LONG_REASON);
-    if (result.added > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE_REASON);
-    state.resolved.set(marker, result);
-    return result;
-  } finally {
-    state.inProgress.delete(marker);
-  }
+  if (state.inProgress.length > LIMITS.referenceChain + 2) throw new Unresolvable(CHAIN_TOO_LONG_REASON);
+  state.inProgress.push(marker);
+  const result = evaluateMarker(state, marker);
+  if (result.chain > LIMITS.referenceChain) throw new Unresolvable(CHAIN_TOO_LONG_REASON);
+  if (result.added > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE_REASON);
+  state.resolved.set(marker, result);
+  state.inProgress.pop();
+  return result;
 }
 
 function resolveNode(state: ResolverState, node: Value): ResolvedNode {
@@ -232,7 +240,7 @@ function getNameStandIn(state: ResolverState, name: string, node: Value): ValueO
 function resolveForStamp(state: ResolverState, node: Value): Value {
   return replaceMarkers(node, (marker) => {
     try {
-      return resolveMarker(state, marker);
+      return attemptMarker(state, marker);
     } catch (error) {
       if (error instanceof Unresolvable && !error.lacksGenerated) return RESOLVED_NULL;
       throw error;

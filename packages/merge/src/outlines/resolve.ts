@@ -5,7 +5,7 @@ import type { LayeredPillarKey } from '../layers.ts';
 import { serializeOutline } from './json.ts';
 import { measureOutline } from './measure.ts';
 import { findMarkersAboveSecretLayers, getMergedNode, listCiphertexts } from './merged-nodes.ts';
-import { resolveMarker } from './resolve-marker.ts';
+import { attemptMarker, resolveMarker } from './resolve-marker.ts';
 import { RESOLVED_NULL, replaceMarkers } from './resolved-node.ts';
 import type { ResolveOptions, ResolverState } from './resolver-state.ts';
 import { buildSecretStandIn } from './stand-ins.ts';
@@ -61,7 +61,7 @@ export function createOutlineResolver(
     merged: new Map(),
     owners: new Map(),
     resolved: new Map(),
-    inProgress: new Set(),
+    inProgress: [],
     standInsByName: new Map(),
     resolveMarker: (marker) => resolveMarker(state, marker),
     addedBytes: 0,
@@ -82,7 +82,7 @@ function resolveName(state: ResolverState, name: string): OutlineResolution {
   const root = replaceMarkers(node, (marker) => {
     if (state.problems.length >= state.maxProblems) return RESOLVED_NULL;
     try {
-      const result = resolveMarker(state, marker);
+      const result = attemptMarker(state, marker);
       if (result.hasGrain && isSaltControlName(name)) throw new Unresolvable(GRAIN_CONTROLS_SALT_REASON);
       state.addedBytes += result.added;
       if (state.addedBytes > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE_REASON);
@@ -119,7 +119,7 @@ function resolveJson(state: ResolverState, name: string): string | undefined {
   let added = state.addedBytes;
   try {
     const json = serializeOutline(node, (marker, depth) => {
-      const result = resolveMarker(state, marker);
+      const result = attemptMarker(state, marker);
       if (result.hasGrain && isSaltControlName(name)) throw NEEDS_RESOLVE;
       added += result.added;
       if (result.isTagged || depth + result.depth > LIMITS.valueDepth || added > LIMITS.referenceBytes)

@@ -48,7 +48,7 @@ export type ResolverState = {
   readonly owners: Map<ValueObject, PillarRecord>;
   readonly resolved: Map<Value, ResolvedNode>;
   /** The markers that are being resolved. Meeting one again means a cycle. */
-  readonly inProgress: Set<ValueObject>;
+  readonly inProgress: ValueObject[];
   readonly standInsByName: Map<string, ValueObject>;
   /** Bound to this state once, so that resolving a node allocates no callback. */
   readonly resolveMarker: (marker: ValueObject) => ResolvedNode;
