@@ -16,7 +16,7 @@ import {
   type LayeredPillarKey,
   listGrainPaths,
 } from '@colonnade/merge';
-import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
+import { mapWithYields, yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import { toCanonicalBytes } from '@colonnade/value';
 import { createReferenceTargetLookup, explainOutlineFields } from './fields.ts';
 import { createVersionFinder } from './layers.ts';
@@ -56,7 +56,7 @@ export async function explainOutlines(
   const grains = getInventoryGrains(
     usesGrains ? await store.getInventory(explanation.master, explanation.minion_id) : undefined,
   );
-  const resolveAll = (assumeGenerated: boolean) => {
+  const resolveAll = async (assumeGenerated: boolean) => {
     const facts = buildMinionNameFacts(explanation.master, explanation.minion_id);
     const { resolve, problems } = createOutlineResolver(find, {
       facts,
@@ -65,16 +65,18 @@ export async function explainOutlines(
       maxProblems: MAX_PROBLEMS,
     });
     return {
-      resolutions: new Map(omitValues ? [] : names.map((name) => [name, resolve(name)])),
+      resolutions: new Map(
+        omitValues ? [] : await mapWithYields(names, (name) => [name, resolve(name)] as const),
+      ),
       problems,
     };
   };
-  let resolved = resolveAll(false);
-  if (resolved.problems.some(({ lacksGenerated }) => lacksGenerated)) resolved = resolveAll(true);
+  let resolved = await resolveAll(false);
+  if (resolved.problems.some(({ lacksGenerated }) => lacksGenerated)) resolved = await resolveAll(true);
 
   const targets = createReferenceTargetLookup(find);
   let remainingBytes: number = LIMITS.natsPayloadBytes;
-  const keys = explanation.keys.flatMap((key): Key[] => {
+  const keys = await mapWithYields(explanation.keys, (key): Key[] => {
     const layeredKey = find(key.name);
     if (layeredKey === undefined || !hasOutlineLayer(layeredKey)) return [key];
     if (layeredKey.layers.every(({ value }) => readOutline(value)?.generated)) return [];
@@ -89,7 +91,7 @@ export async function explainOutlines(
     const stops = fields.filter(({ fault }) => fault).map(({ refers_to: _, ...field }) => field);
     return stops.length === 0 ? [] : [{ ...key, hidden: isHiddenKey(layeredKey), fields: stops }];
   });
-  return { ...explanation, keys };
+  return { ...explanation, keys: keys.flat() };
 }
 
 /** Reads the records behind each key. */

@@ -11,6 +11,7 @@ import {
 } from '@colonnade/contracts';
 import { mergeRecipients } from '@colonnade/contracts/secret-recipients';
 import type { PillarVersion } from '@colonnade/estate-store';
+import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import { searchAudit } from '../audit/search.ts';
 import type { Estate } from '../estate/estate.ts';
 import {
@@ -47,7 +48,7 @@ type Search = { estate: PastEstate; createdAtMs: number; wasHidden: boolean; res
 type Stage = {
   /** Returns undefined if the log can have nothing of interest. */
   buildFilter(search: Search): AuditFilter | undefined;
-  read(search: Search, page: AuditPage): void;
+  read(search: Search, page: AuditPage): void | Promise<void>;
 };
 
 /** Records are dated by other hosts' clocks. */
@@ -121,7 +122,7 @@ export async function findSecretRecipients(
       const query = { ...filter, limit: LIMITS.pageRows, ...(after && { after }) };
       const page = filter && (await searchAudit(bus, query, withNewDeadline(remainingMs(call) * 0.8, call)));
       if (page !== undefined) results.gaps.push(...describeAuditGaps(page));
-      if (page !== undefined) stage.read(search, page);
+      if (page !== undefined) await stage.read(search, page);
       after = page?.next;
       if (after === undefined) index += 1;
     } catch (error) {
@@ -213,8 +214,9 @@ function parseWorkload(
     : undefined;
 }
 
-function addRequests({ estate, results }: Search, { items }: AuditPage): void {
+async function addRequests({ estate, results }: Search, { items }: AuditPage): Promise<void> {
   for (const entry of items) {
+    await yieldIfBusy();
     if (entry.status !== 200 || entry.cluster !== undefined) continue;
     const recipient = findRequestRecipient(estate, entry);
     if (recipient !== undefined) results.items.push(recipient);

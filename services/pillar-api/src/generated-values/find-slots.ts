@@ -16,6 +16,7 @@ import {
   toLayeredPillarKeys,
   unlessInvalid,
 } from '@colonnade/merge';
+import { mapWithYields } from '@colonnade/service-kit/scheduling';
 import { indexCollections } from '../estate/collection-index.ts';
 import { iterateRows } from '../estate/estate.ts';
 import { readPartialSnapshot } from '../estate/read-snapshot.ts';
@@ -146,7 +147,7 @@ async function createSlotFinder(store: Store) {
     const ownRead = await readPartialSnapshot(store, { scopes: own });
     const sharedRead = shared.length === 0 ? [] : await readScopesCached(store, shared);
     for (const [scope, pillars] of [...ownRead.scopes, ...sharedRead]) scopes.set(scope, indexScope(pillars));
-    return entries.flatMap(({ minion, views }) => {
+    const slotsByMinion = await mapWithYields(entries, ({ minion, views }) => {
       const ownScope = minionEnv(minion.id, minion.master);
       const sources = [...new Set(views.flat())].flatMap((scope) => scopes.get(scope)?.sources ?? []);
       const ownPillars = indexByName(getPillars(ownScope));
@@ -173,6 +174,7 @@ async function createSlotFinder(store: Store) {
       scopes.delete(ownScope);
       return slots.filter((slot) => certainSlots.has(slot) || needed.includes(slot.address.name));
     });
+    return slotsByMinion.flat();
   };
 }
 
