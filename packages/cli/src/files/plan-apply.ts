@@ -66,7 +66,7 @@ const planCommand = defineCommand({
     ['plan estate --check', 'run nightly to find manual changes'],
   ],
   async run(session, { args: { folder }, options }) {
-    const files = checkEstateFolder(folder, readWorkingTree(folder));
+    const files = await checkEstateFolder(folder, readWorkingTree(folder), session.signal);
     if (files.problems.length > 0) return await showRefusal(session, files, options);
     const after = await fetchAppliedCommit(session, files);
     await requireHeadDescendsFrom(folder, after, options.after);
@@ -96,9 +96,10 @@ const applyCommand = defineCommand({
     assertValidDigest(options.confirm, 'plan');
     const { commit, subject } = await readHead(folder);
     const session = baseSession.withReason(subjectToReason(subject));
-    const files = checkEstateFolder(
+    const files = await checkEstateFolder(
       folder,
       await readFolderAtCommit(folder, commit),
+      session.signal,
       `the commit ${commit.slice(0, 12)} of ${folder}`,
     );
     if (files.problems.length > 0) return await showRefusal(session, files, options);

@@ -2,11 +2,12 @@ import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ColonnadeError, type EstateFileRecord, formatQuantity, formatShortList } from '@colonnade/contracts';
 import {
-  computePullFileChanges,
+  computePullFileChangesInSteps,
   type EstateFolder,
   type FileProblem,
   PARTIAL_ESTATE_MARKER_FILE,
   readEstateFolder,
+  readEstateFolderInSteps,
   SETTINGS_FILE,
   wouldOverwriteEdits,
 } from '@colonnade/estate-files';
@@ -15,6 +16,7 @@ import { fromPlain, valueToYaml } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageErrorWithoutHelp } from '../errors.ts';
 import type { Session } from '../session.ts';
+import { runInterruptibly, stopIfInterrupted } from '../terminal/interruptible.ts';
 import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { downloadEstateRecords } from './download.ts';
 import { readFolderAtCommit, readWorkingTree, writeFolderTexts } from './folder.ts';
@@ -48,8 +50,12 @@ export const pullCommand = defineCommand({
     ['pull estate --repository main', 'the first pull of a repository'],
   ],
   async run(session, { args: { folder }, options }) {
+    const { signal } = session;
     const { texts, problems } = readWorkingTree(folder);
-    const files = readEstateFolder(countProgress('Parsed', [...texts], 'files'));
+    const files = await runInterruptibly(
+      readEstateFolderInSteps(countProgress('Parsed', [...texts], 'files')),
+      signal,
+    );
     const refuse = (pullProblems: readonly FileProblem[]) => refusePull(session, folder, pullProblems);
     if (problems.length + files.problems.length > 0) return await refuse([...problems, ...files.problems]);
     const { settings } = files;
@@ -71,11 +77,14 @@ export const pullCommand = defineCommand({
     const allFiles = { ...files, records: [...files.records, ...readInheritedFolder(folder).records] };
     if (await reportSuspectedSecrets(session, folder, [...records, ...(inherited ?? [])], allFiles))
       return EXIT.refused;
-    const pulled = computePullFileChanges(texts, files, records, {
-      repository,
-      seen: head.seen,
-      drifted: head.drifted === true,
-    });
+    const pulled = await runInterruptibly(
+      computePullFileChangesInSteps(texts, files, records, {
+        repository,
+        seen: head.seen,
+        drifted: head.drifted === true,
+      }),
+      signal,
+    );
     if (pulled.problems.length > 0) return await refuse(pulled.problems);
     const replaced = [...pulled.texts.keys()].filter((file) => file !== SETTINGS_FILE && texts.has(file));
     if (files.scopes.size > 0)
@@ -95,12 +104,15 @@ export const pullCommand = defineCommand({
     };
     if (!isDeepStrictEqual(marker, readPartialMarker(folder)))
       pulled.texts.set(PARTIAL_ESTATE_MARKER_FILE, marker && formatPartialMarker(marker));
+    // Ctrl-C takes effect before the first file is written or after the last, so it never leaves half a pull.
+    await stopIfInterrupted(signal);
     writeFolderTexts(folder, pulled.texts);
     if (stored?.applied === null && replaced.length > 0)
       session.out.note(
         `warning: the repository has never been applied, so the pull replaced whatever differed from the estate, including any edits, in ${formatFileList(replaced)}. Check "git diff" before you commit`,
       );
     await printPullSummary(session, folder, pulled.texts, head.seen);
+    await stopIfInterrupted(signal);
     return EXIT.ok;
   },
 });

@@ -13,11 +13,12 @@ import {
   zEstateFileRecord,
   zPlan,
 } from '@colonnade/contracts';
-import { type EstateFolder, readEstateFolder, SETTINGS_FILE } from '@colonnade/estate-files';
+import { type EstateFolder, readEstateFolderInSteps, SETTINGS_FILE } from '@colonnade/estate-files';
 import { countProgress, createProgress } from '@colonnade/service-kit/progress';
 import { parsePath } from '@colonnade/value/outline';
 import { usageErrorWithoutHelp } from '../errors.ts';
 import type { Session } from '../session.ts';
+import { runInterruptibly } from '../terminal/interruptible.ts';
 import type { FolderTexts } from './folder.ts';
 import { isAncestor, readHead } from './git.ts';
 import { filterRelevantNotes } from './notes.ts';
@@ -34,11 +35,12 @@ const LINES_PER_CHUNK = 500;
  * @param label how messages refer to the folder, possibly with a commit
  * @throws ColonnadeError `misconfigured` if the folder doesn't contain an estate
  */
-export function checkEstateFolder(
+export async function checkEstateFolder(
   folder: string,
   { texts, problems }: FolderTexts,
+  signal: AbortSignal,
   label = folder,
-): CheckedEstateFolder {
+): Promise<CheckedEstateFolder> {
   if (!texts.has(SETTINGS_FILE) && !problems.some(({ file }) => file === SETTINGS_FILE)) {
     const inner = findEstateInside(folder);
     const advice =
@@ -47,7 +49,10 @@ export function checkEstateFolder(
         : `did you mean ${inner}?`;
     throw usageErrorWithoutHelp(`${label} has no ${SETTINGS_FILE}; ${advice}`);
   }
-  const files = readEstateFolder(countProgress('Parsed', [...texts], 'files'));
+  const files = await runInterruptibly(
+    readEstateFolderInSteps(countProgress('Parsed', [...texts], 'files')),
+    signal,
+  );
   // A failed checkout or a mistyped command can leave only estate.yaml, and max_deletions wouldn't stop a small estate
   // from being wiped.
   if (texts.size === 1 && problems.length === 0)

@@ -13,6 +13,7 @@ import path from 'node:path';
 import { formatQuantity } from '@colonnade/contracts';
 import { countProgress } from '@colonnade/service-kit/progress';
 import { createFileErrorHandler, usageErrorWithoutHelp } from '../errors.ts';
+import { stopIfInterrupted } from '../terminal/interruptible.ts';
 import { formatLookupFiles } from './lookup-files.ts';
 import type { RenderedLookups } from './lookups.ts';
 import { formatNameList } from './merge-failures.ts';
@@ -63,6 +64,7 @@ export async function writePillarTree(
     // If a draft's run is still alive, moving it makes that run fail rather than publish a partly deleted tree.
     for (const name of abandonedDrafts) renameSync(path.join(folder, name), path.join(draft, name));
     const count = await writeDraft(draft, minions, options);
+    await stopIfInterrupted(options.signal);
     const newFiles = new Set(listMinionFiles(draft));
     const removedFiles = listMinionFiles(folder).filter((name) => !newFiles.has(name));
     for (const name of [LOOKUPS_DIR, MINIONS_DIR]) {

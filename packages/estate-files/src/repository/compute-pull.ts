@@ -13,6 +13,7 @@ import {
 } from '@colonnade/value';
 import { describeFieldPath, encodeOutlineKey } from '@colonnade/value/outline';
 import type { FileProblem } from '../problem.ts';
+import { finishSteps, type Steps } from '../steps.ts';
 import {
   type EstateFolder,
   getPillarSectionEntries,
@@ -40,14 +41,21 @@ export type PullFileChanges = { texts: Map<string, string | undefined>; problems
  * @param folder the result of reading `texts`, which must have no problems
  */
 export function computePullFileChanges(
+  ...args: Parameters<typeof computePullFileChangesInSteps>
+): PullFileChanges {
+  return finishSteps(computePullFileChangesInSteps(...args));
+}
+
+export function* computePullFileChangesInSteps(
   texts: ReadonlyMap<string, string>,
   folder: EstateFolder,
   records: readonly EstateFileRecord[],
   { repository, seen, drifted }: { repository: string | undefined; seen: number; drifted: boolean },
-): PullFileChanges {
+): Steps<PullFileChanges> {
   const result: PullFileChanges = { texts: new Map(), problems: [] };
   const desiredByStem = groupByScope(records);
   for (const stem of new Set([...folder.scopes.keys(), ...desiredByStem.keys()])) {
+    yield;
     const { files = [], scope } =
       folder.scopes.get(stem) ?? (desiredByStem.get(stem) as DesiredScope & Partial<ScopeFiles>);
     // Remove the files of a deleted collection. Other scopes always exist, even when empty.

@@ -21,6 +21,7 @@ import {
 } from '@colonnade/value';
 import { decodeOutlineKey, describeFieldPath } from '@colonnade/value/outline';
 import { isPlainMapping } from '../read-sls.ts';
+import { finishSteps, type Steps } from '../steps.ts';
 import { type FileFindings, type ParsedFile, parseEstateFile, runFileCheck } from './read-file.ts';
 import { getSchemaEntries, parseSchemaEntry } from './schemas.ts';
 import {
@@ -61,12 +62,19 @@ export type EstateFolder = FileFindings & {
 
 /** Parses an estate folder, given the contents of its files by path. */
 export function readEstateFolder(texts: Iterable<readonly [file: string, text: string]>): EstateFolder {
+  return finishSteps(readEstateFolderInSteps(texts));
+}
+
+export function* readEstateFolderInSteps(
+  texts: Iterable<readonly [file: string, text: string]>,
+): Steps<EstateFolder> {
   const findings: FileFindings = { problems: [], notes: [] };
   const { problems } = findings;
   const byStem = new Map<string, ParsedFile[]>();
   const unreadable = new Set<string>();
   let settings: FolderSettings | undefined;
   for (const [file, text] of texts) {
+    yield;
     const classification = classifyEstateFile(file);
     if (classification.kind === 'wrong') problems.push({ file, reason: classification.reason });
     if (classification.kind === 'wrong' || classification.kind === 'ignored') continue;
@@ -90,7 +98,11 @@ export function readEstateFolder(texts: Iterable<readonly [file: string, text: s
       : runFileCheck(first, problems, () => findScope(stem, first), ['id']);
     if (scope !== undefined) scopes.set(stem, { scope, files });
   }
-  const records = [...scopes].flatMap(([stem, scopeFiles]) => buildRecords(stem, scopeFiles, findings));
+  const records: LocatedRecord[] = [];
+  for (const [stem, scopeFiles] of scopes) {
+    yield;
+    for (const record of buildRecords(stem, scopeFiles, findings)) records.push(record);
+  }
   return { ...findings, settings, scopes, records };
 }
 

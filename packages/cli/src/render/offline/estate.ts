@@ -60,7 +60,7 @@ export type FileEstate = {
 const OWNER = 'files';
 
 /** @throws ColonnadeError `misconfigured` unless the folder holds a whole estate, or a team's part with what it inherits */
-export function readFileEstate(folder: string): FileEstate {
+export async function readFileEstate(folder: string, signal: AbortSignal): Promise<FileEstate> {
   const marker = readPartialMarker(folder);
   const missing = marker?.part === 'team' ? findMissingInherited(folder, marker.inherited) : [];
   if (missing.length > 0)
@@ -71,7 +71,7 @@ export function readFileEstate(folder: string): FileEstate {
     throw usageErrorWithoutHelp(
       `${folder} belongs to a repository that owns only part of the estate, so its pillars would be incomplete. To get the whole estate, run "colonnade pull" with a new folder and no --repository.`,
     );
-  const files = checkEstateFolder(folder, readWorkingTree(folder));
+  const files = await checkEstateFolder(folder, readWorkingTree(folder), signal);
   const inherited = readInheritedFolder(folder);
   const located = combineWithInherited(files.records, inherited.records);
   const records = located.map(({ record }) => record);

@@ -51,7 +51,7 @@ export async function renderOffline(
     for (const { file, line, reason } of findings.slice(0, MAX_PROBLEMS_SHOWN))
       out.note(`${path.join(folder, file)}${line === undefined ? '' : `:${line}`}: ${reason}`);
   };
-  const estate = readFileEstate(folder);
+  const estate = await readFileEstate(folder, signal);
   if (estate.problems.length > 0) {
     printFindings(estate.problems);
     throw usageErrorWithoutHelp(
