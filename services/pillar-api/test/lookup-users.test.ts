@@ -15,6 +15,10 @@ import {
   sendOk,
 } from '@colonnade/test-support/pillar-api/review-requests';
 import { moveSecrets, startTeamsWorld, type TeamsWorld } from '@colonnade/test-support/pillar-api/teams';
+import { readLookupReach } from '../src/effects/lookup-audience.ts';
+import { findLookupLosses } from '../src/effects/lookup-losses.ts';
+import { createReferenceCache } from '../src/effects/reference-cache.ts';
+import { createPillarRecipientReader } from '../src/minions/reach.ts';
 import { readClock } from '../src/minions/states/record.ts';
 import { inProcess } from './in-process.ts';
 
@@ -70,6 +74,16 @@ async function assertCutOff(response: ReturnType<typeof sendAs>, pattern: RegExp
   assertRefused(problem, 409, pattern);
   assert.equal(problem.reason, 'breaks_lookups');
   return String(problem.detail);
+}
+
+/** Returns a store that adds to `read` each minion whose record of use it reads. */
+function watchUseReads() {
+  const read: string[] = [];
+  const getSecretUses: EstateStore['getSecretUses'] = (minions) => {
+    read.push(...minions.map(({ id }) => id));
+    return store.getSecretUses(minions);
+  };
+  return { watched: { ...store, getSecretUses }, read };
 }
 
 async function sendLines(route: string, records: readonly object[]) {
@@ -343,6 +357,39 @@ test('replacing a secret in a large scope finds its users without counting the o
   const { reached, ...audience } = (await sendOk(admin, `GET /pillars/${pid}/reach`)).lookup as JsonRow;
   assert.deepEqual([reached, audience.users, audience.assumed_users], [60, 2, 1]);
   assert.deepEqual([affected, lookup], [undefined, audience]);
+});
+
+test('the check for lost lookups reads only the minions that may use the secret', async () => {
+  const pid = await create('zone/spare', inCollection('zone'));
+  await compile('zone-156', 'zone/spare');
+  await compile('web-1', 'zone/spare');
+  const { watched, read } = watchUseReads();
+  const losses = await findLookupLosses(watched, await createReferenceCache(store)(), [
+    { kind: 'pillar.delete', pid, expectTick: undefined },
+  ]);
+  assert.deepEqual(
+    losses.map(({ minion, isAssumed }) => `${minion} ${isAssumed}`),
+    ['m1/zone-156 false', 'm1/zone-157 true'],
+  );
+  assert.deepEqual(read, ['zone-156', 'zone-157']);
+});
+
+test("beyond its first batch, a secret's audience reads only the records of possible users", async () => {
+  const ids = Array.from({ length: 210 }, (_, i) => `farm-${100 + i}`);
+  await sendOk(admin, 'POST /collections', { id: 'farm', name: 'farm' });
+  const minions = ids.map((id) => ({ kind: 'minion', master: 'm1', id, collections: ['farm'] }));
+  assert.equal((await sendLines('/import', minions)).status, 200);
+  const [pillar] = await store.pickPillars({ pid: [await create('farm/key', inCollection('farm'))] });
+  assert.ok(pillar);
+  await voidSecretUses(store, await readClock(store));
+  for (const id of ids.slice(200, 208)) await compile(id);
+  await compile('farm-309', 'farm/key');
+  const { watched, read } = watchUseReads();
+  const deps = { store: watched, references: createReferenceCache(store), canRead: () => true };
+  const recipients = await createPillarRecipientReader(store, pillar);
+  const { summary } = await readLookupReach(deps, pillar, recipients, { after: undefined, limit: 1 });
+  assert.deepEqual([summary?.reached, summary?.minions, summary?.assumed_users], [210, ['m1/farm-309'], 201]);
+  assert.deepEqual(read.slice(200), ['farm-308', 'farm-309']);
 });
 
 test("a protection holds a change to an environment's value, and to its master's environments", async () => {

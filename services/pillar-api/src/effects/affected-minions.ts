@@ -46,6 +46,26 @@ export async function* streamAffectedMinions(
   yield* appendCreatedMinions(readPages(view, keys), change);
 }
 
+/**
+ * Like `streamAffectedMinions`, but of the members of the affected scopes it reads only those that are selected.
+ * @param select returns `master/id` keys, given the collections whose direct members matter, or undefined for all minions
+ */
+export async function* streamSelectedMinions(
+  view: EstateView,
+  change: RecordDiff,
+  scopes: readonly string[],
+  select: (collections: readonly string[] | undefined) => Promise<ReadonlySet<string>>,
+): AsyncGenerator<ComparedMinion[]> {
+  const reach = findAffectedCollections(change, scopes);
+  if (reach !== 'all' && reach.size === 0) return yield* streamDirectlyAffectedMinions(view, change, scopes);
+  const collections = reach === 'all' ? undefined : [...reach];
+  let members = await select(collections);
+  if (collections !== undefined && members.size > 0)
+    members = members.intersection(new Set(await view.pickMinionKeys({ collections })));
+  const keys = sortInStoreOrder(members.union(collectNamedKeys(change, scopes)));
+  yield* appendCreatedMinions(readPages(view, keys), change);
+}
+
 /** Yields the minions whose memberships or grains change, and those that own one of the scopes, in pages. */
 export async function* streamDirectlyAffectedMinions(
   view: EstateView,

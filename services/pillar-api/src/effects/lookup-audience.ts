@@ -11,7 +11,7 @@ import {
 import type { EstateStore, EstateView, PillarDraft, PillarRecord } from '@colonnade/estate-store';
 import { BASE_ENV, toLayeredPillarKeys } from '@colonnade/merge';
 import { formatMinionKey, type ReachedMinion, type ReachReader } from '../minions/reach.ts';
-import { createMinionLookupReader, type SecretUseStore } from '../minions/secret-use.ts';
+import { createMinionLookupReader, readPossibleUsers, type SecretUseStore } from '../minions/secret-use.ts';
 import { resolveLookupInScopes } from './environment-lookups.ts';
 import { type RecordDiff, readRecordDiff } from './estate-diff.ts';
 import { KEYS_PER_QUERY } from './key-batches.ts';
@@ -72,12 +72,22 @@ export function createLookupAudienceReader(
   const envs = new Set<string | undefined>();
   const counts = { known: 0, assumed: 0, none: 0 };
   const users: string[] = [];
+  let total = 0;
+  let possibleUsers: ReadonlySet<string> | undefined;
+
+  /** In a large audience, finding the possible users is cheaper than reading every minion's record. */
+  async function readUses(minions: readonly MinionMemberships[]) {
+    total += minions.length;
+    if (total > KEYS_PER_QUERY) possibleUsers ??= await readPossibleUsers(store, dependentNames, undefined);
+    const wanted = minions.filter((minion) => possibleUsers?.has(formatMinionKey(minion)) !== false);
+    const uses = await readLookups(wanted);
+    return new Map(wanted.map((minion, i) => [formatMinionKey(minion), uses[i]]));
+  }
 
   return {
     /** Lists the minions that may use the value, if they have it, as `master/id`. */
     async listPossibleUsers(collections: readonly string[] | undefined): Promise<string[]> {
-      const unknown = await store.listUnknownUseKeys(collections);
-      return [...unknown, ...(await store.listSecretUserKeys([...dependentNames]))];
+      return [...(await readPossibleUsers(store, dependentNames, collections))];
     },
     /** Counts those of the minions that can look the value up, and returns their use by `master/id`. */
     async add(minions: readonly MinionMemberships[]): Promise<Map<string, Use>> {
@@ -89,14 +99,14 @@ export function createLookupAudienceReader(
           collections: [minion.collections, minion.collections] as const,
         }));
       const reached = (await readContexts(members)).filter(({ context }) => listEnvs(context).length > 0);
-      const uses = await readLookups(reached.map(({ member }) => member.minion));
+      const uses = await readUses(reached.map(({ member }) => member.minion));
       const useByKey = new Map<string, Use>();
-      for (const [i, { member, context }] of reached.entries()) {
-        const isKnown = uses[i]?.lookups.some(
-          (lookup) => dependentNames.has(lookup.name) && getsValue(lookup, context),
-        );
-        const use = isKnown ? 'known' : uses[i]?.isAssumed ? 'assumed' : 'none';
+      for (const { member, context } of reached) {
         const key = formatMinionKey(member.minion);
+        const isKnown = uses
+          .get(key)
+          ?.lookups.some((lookup) => dependentNames.has(lookup.name) && getsValue(lookup, context));
+        const use = isKnown ? 'known' : uses.get(key)?.isAssumed ? 'assumed' : 'none';
         useByKey.set(key, use);
         counts[use] += 1;
         if (isKnown && users.length < MAX_NAMED_USERS) users.push(key);
@@ -109,7 +119,7 @@ export function createLookupAudienceReader(
         .filter((env) => env !== undefined)
         .sort((a, b) => Number(b === BASE_ENV) - Number(a === BASE_ENV)),
       other_envs: envs.has(undefined),
-      reached: counts.known + counts.assumed + counts.none,
+      reached: total,
       users: counts.known,
       assumed_users: counts.assumed,
       minions: [...users],

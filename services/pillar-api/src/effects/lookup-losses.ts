@@ -10,8 +10,8 @@ import {
 import type { EstateStore, EstateView, Mutation, PillarRecord } from '@colonnade/estate-store';
 import { BASE_ENV, type LookupResolution, listReferencedNames } from '@colonnade/merge';
 import { formatMinionKey } from '../minions/reach.ts';
-import { createMinionLookupReader, type SecretUseStore } from '../minions/secret-use.ts';
-import { streamAffectedMinions } from './affected-minions.ts';
+import { createMinionLookupReader, readPossibleUsers, type SecretUseStore } from '../minions/secret-use.ts';
+import { streamSelectedMinions } from './affected-minions.ts';
 import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
 import { resolveLookupInScopes } from './environment-lookups.ts';
 import { listBranchScopes, listMovedCollections, type RecordDiff, readRecordDiff } from './estate-diff.ts';
@@ -93,7 +93,9 @@ export async function findLookupLosses(
   const changedScopes = [...diff.pillars.removed, ...diff.pillars.added].flatMap(({ name, pillarenv }) =>
     endangered.has(name) ? pillarenv : [],
   );
-  for await (const page of streamAffectedMinions(view, diff, changedScopes)) {
+  const selectUsers = (collections: readonly string[] | undefined) =>
+    readPossibleUsers(store, candidateNames, collections);
+  for await (const page of streamSelectedMinions(view, diff, changedScopes, selectUsers)) {
     const members = page.filter(
       ({ minion, stored }) =>
         stored !== undefined &&

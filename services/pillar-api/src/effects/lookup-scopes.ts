@@ -6,6 +6,7 @@ import type { ComparedMinion } from './affected-minions.ts';
 import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
 import { collectSharedScopes, createScopeReader, type RecordDiff } from './estate-diff.ts';
 import type { ScopePillars } from './merging.ts';
+import { createCollectionFilter } from './minion-groups.ts';
 
 /** The inputs of a lookup, before and after a change. Minions for which it is the same share the object. */
 export type LookupContext = {
@@ -36,9 +37,13 @@ export function createLookupScopeReader(
   const byMemberships = new Map<string, LookupContext>();
   const byScopes = new Map<string, LookupContext>();
 
-  function findShared({ minion: { master }, collections }: ComparedMinion): LookupContext {
+  const addsLayers = mapBeforeAfter(fleets, ({ tree }, i) =>
+    createCollectionFilter(tree, (scope) => sharedScopes[i].has(scope)),
+  );
+
+  function findShared(master: string, collections: ComparedMinion['collections']): LookupContext {
     const names = mapBeforeAfter(fleets, ({ tree }, i) => {
-      const minion = { master, id: '', collections: collections[i].filter((id) => tree.get(id)) };
+      const minion = { master, id: '', collections: collections[i] };
       return resolveScopes(AUTO_ENV, minion, tree).scopes.filter((scope) => sharedScopes[i].has(scope));
     });
     const masterEnvs = mapBeforeAfter(fleets, ({ envs }) => envs.get(master) ?? []);
@@ -57,8 +62,10 @@ export function createLookupScopeReader(
     const toScope = ({ minion }: ComparedMinion) => minionEnv(minion.id, minion.master);
     const ownScopes = mapBeforeAfter(await read(page.map(toScope)), (side) => new Map(side));
     return page.map((member) => {
-      const key = [member.minion.master, ...member.collections].join(';');
-      const shared = byMemberships.getOrInsertComputed(key, () => findShared(member));
+      const { master } = member.minion;
+      const collections = mapBeforeAfter(member.collections, (side, i) => side.filter(addsLayers[i]));
+      const key = [master, ...collections].join(';');
+      const shared = byMemberships.getOrInsertComputed(key, () => findShared(master, collections));
       const own = mapBeforeAfter(ownScopes, (side) => side.get(toScope(member)));
       if (own.every((scope) => scope === undefined)) return { member, shared, context: shared };
       const scopes = mapBeforeAfter(shared.scopes, (side, i) => side.concat(own[i] ?? []));

@@ -110,7 +110,7 @@ function buildGroup(
 }
 
 /** Tests whether a collection's branch adds a layer. Most add none to the names of a small change. */
-function createCollectionFilter(tree: CollectionTree, hasLayers: (scope: string) => boolean) {
+export function createCollectionFilter(tree: CollectionTree, hasLayers: (scope: string) => boolean) {
   const cache = new Map<string, boolean>();
   return (id: string) => {
     if (!cache.has(id)) {

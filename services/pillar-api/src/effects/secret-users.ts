@@ -4,6 +4,7 @@ import { type AffectedTarget, getLookupName, LOOKUP_PILLAR_PREFIX } from '@colon
 import { type EstateStore, splitMinionKey } from '@colonnade/estate-store';
 import { isReadableLookupSecret } from '@colonnade/merge';
 import { compareMinionKeys } from '../minions/reach.ts';
+import { readPossibleUsers } from '../minions/secret-use.ts';
 import type { ReferenceCache } from './reference-cache.ts';
 import { findReachableNames } from './reference-graph.ts';
 
@@ -22,11 +23,7 @@ export async function listPossibleUserKeys(
 ): Promise<string[] | undefined> {
   const names = await listAffectedNames(deps, changes);
   if (names === undefined) return undefined;
-  // In this order, a record that is completed between the two reads is still found.
-  const unknown = await deps.store.listUnknownUseKeys(collections);
-  return [...new Set([...unknown, ...(await deps.store.listSecretUserKeys(names))])].sort(
-    compareInStoreOrder,
-  );
+  return [...(await readPossibleUsers(deps.store, names, collections))].sort(compareInStoreOrder);
 }
 
 export function compareInStoreOrder(a: string, b: string): number {

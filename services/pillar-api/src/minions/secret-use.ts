@@ -10,6 +10,20 @@ export type SecretUseStore = Pick<
 /** `isAssumed` means that the minion may also use any other secret in its scopes. */
 type MinionLookups = { lookups: readonly Lookup[]; isAssumed: boolean };
 
+/**
+ * Returns the minions that use one of these secrets, or may use any, as `master/id`.
+ * @param collections leaves out the other minions that may use any
+ */
+export async function readPossibleUsers(
+  store: SecretUseStore,
+  names: Iterable<string>,
+  collections: readonly string[] | undefined,
+): Promise<Set<string>> {
+  // In this order, a record that is completed between the two reads is still found.
+  const unknown = await store.listUnknownUseKeys(collections);
+  return new Set([...unknown, ...(await store.listSecretUserKeys([...names]))]);
+}
+
 /** Returns a function that lists the lookups of each minion, in the same order. Use it for one request only. */
 export function createMinionLookupReader(
   store: SecretUseStore,
