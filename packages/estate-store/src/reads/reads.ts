@@ -145,10 +145,24 @@ async function searchPillars(
   // Scopes are indexed. MongoDB cannot match values, so a value search scans slice by slice.
   if (pillarenvs !== undefined && value === undefined)
     return await readPage(rows, 'pillars', where, { after, limit });
+  const range = after === '' && name === undefined && value === undefined && toPathRange(namePrefix);
+  // The index of names isn't in the order of pids, so it helps only if few names match.
+  if (range) {
+    const count = await rows.count('pillars', { tgtType: tgtTypes, name: range }, SEARCH_SLICE_SIZE);
+    const indexed = { ...where, name: { ...range, like: search.nameContains } };
+    if (count < SEARCH_SLICE_SIZE) return await readPage(rows, 'pillars', indexed, { after, limit });
+  }
   const result = await rows.search(where, { after, limit, scanLimit: SEARCH_SLICE_SIZE });
   const outlines = value === undefined ? [] : await searchOutlines(rows, where, value, after);
   const matches = [...result.rows, ...outlines].sort((a, b) => (a.pid < b.pid ? -1 : 1)).slice(0, limit);
   return { rows: matches, next: matches.length === limit ? matches.at(-1)?.pid : result.last };
+}
+
+/** Returns the range of names with a prefix that ends in ASCII. SQLite indexes only the names that have a slash. */
+function toPathRange(prefix: string | undefined) {
+  if (!prefix?.includes('/') || !/\p{ASCII}$/u.test(prefix)) return undefined;
+  const below = prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
+  return { from: prefix, below, begins: prefix };
 }
 
 /** Finds the outlines in a slice that contain a string. Their `$enc` is not searched. */

@@ -319,6 +319,13 @@ export function testImports(create: h.CreateHarness): void {
       assert.deepEqual([await find({ createdBy: 'eve' }), await find({ updatedBy: 'nobody' })], [['q'], []]);
       assert.deepEqual(await find({ sinceMs: h.NOW_MS + 5000 }), ['q']);
       assert.equal((await find({ untilMs: h.NOW_MS + 5000 })).length, 450);
+      const names = ['db/key', 'db/key;env=a', 'db/key\u{10FFFF}', 'db/kez', 'db/ke'];
+      await h.writeTick(store, ...names.map((name, i) => h.createPillar(`r${i}`, { name })));
+      const byPath = { ...baseSearch, namePrefix: 'db/key' };
+      const found = await store.searchPillars(byPath, { after: undefined, limit: 50 });
+      assert.deepEqual([found.rows.length, found.next], [3, undefined], 'a path is found without slices');
+      assert.deepEqual(await find(byPath, 1), ['r0', 'r1', 'r2']);
+      assert.deepEqual(await find({ ...byPath, nameContains: 'ENV' }), ['r1']);
       await h.assertRefused(store.searchPillars(baseSearch, { after: undefined, limit: 501 }), 'bad_request');
     });
   });
