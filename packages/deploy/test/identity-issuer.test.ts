@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { warnAboutNewIdentityIssuer } from './identity-issuer.ts';
+import { warnAboutNewIdentityIssuer } from '../src/identity-issuer.ts';
 
 test('warns only if the address differs from the installed issuer', () => {
   const kms = { part: 'crypto-kms', files: { start: "export KMS_IDENTITY_ISSUER='https://a:8443'\n" } };
