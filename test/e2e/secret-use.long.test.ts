@@ -116,6 +116,8 @@ test('rotating a secret that one of 100 hosts uses refreshes one, even just afte
   await compile('host-7', { secret: 'pay/key' });
   const logged = (await readHookLog()).length;
   await secret.rotate('third');
+  // Otherwise, the marker of `takeRefreshed` may be compiled in the same generation.
+  await waitForRefresh(['host-7']);
   assert.deepEqual(await takeRefreshed(), ['host-7']);
   const compiledCounts = (await readHookLog())
     .slice(logged)
