@@ -36,7 +36,7 @@ export const mergerSettings = {
     default: '134217728',
   }),
   pillarenvPolicy: setting('PILLARENV_POLICY', oneOf(PILLARENV_POLICIES), {
-    help: '`entitled`: a minion can only read its own environments. `trust`: it can read plain values from any environment',
+    help: '`entitled`: a minion can only read its own environments. `trust`: it can read any environment, including the secrets of every collection and task',
     default: 'entitled',
   }),
   redisUrl: setting('REDIS_URL', urlWithProtocol('redis:', 'rediss:'), {
