@@ -8,7 +8,6 @@ import {
   AUDIT_SUBJECTS,
 } from '../../packages/contracts/src/audit/audit.ts';
 import { CONSUMERS } from '../../packages/contracts/src/bus/consumers.ts';
-import { ENDPOINTS } from '../../packages/contracts/src/bus/permissions.ts';
 import { type AnyEventType, EVENT_DATA_SCHEMAS } from '../../packages/contracts/src/events/data.ts';
 import {
   cloudEventType,
@@ -26,12 +25,7 @@ import {
   SERVICE_EVENTS_STREAM,
   SERVICE_EVENTS_SUBJECTS,
 } from '../../packages/contracts/src/events/service-events.ts';
-import { peerSubject } from '../../packages/contracts/src/health/peer-messages.ts';
-import {
-  HOOK_HISTORY_PREFIX,
-  HOOK_HISTORY_STREAM,
-  hookRunnerSubject,
-} from '../../packages/contracts/src/hooks/hooks.ts';
+import { HOOK_HISTORY_PREFIX, HOOK_HISTORY_STREAM } from '../../packages/contracts/src/hooks/hooks.ts';
 import { SHARED_FILES_PREFIX, SHARED_FILES_STREAM } from '../../packages/contracts/src/http/shared-files.ts';
 import {
   KMS_SNAPSHOT_SUBJECT,
@@ -78,15 +72,10 @@ export function renderBusPage(): string {
     ...KEY_EVENT_TYPES.map((type) => [type, 'crypto-kms'] as const),
     ...TLS_EVENT_TYPES.map((type) => [type, 'tls-rotator'] as const),
     [AUDIT_ALERT_EVENT_TYPE, 'audit-sink'] as const,
-  ].map(([type, publisher]) => [
-    inlineCode(cloudEventType(type)),
-    inlineCode(eventSubject(type)),
-    publisher,
-    formatEventFields(type),
-  ]);
+  ].map(([type, publisher]) => [inlineCode(cloudEventType(type)), publisher, formatEventFields(type)]);
   return renderPage(
     'NATS subjects',
-    'Each service has its own NATS user, with only the permissions that its subjects require. The full permissions are in `infra/nats/colonnade.conf`, and the schema of every message is in `packages/contracts/asyncapi.generated.json`.',
+    'Each service has its own NATS user, with only the permissions that its subjects require. The full permissions are in `infra/nats/colonnade.conf`, and [the AsyncAPI document](../../packages/contracts/asyncapi.generated.json) describes the requests between services and the schema of every message.',
     '## Streams',
     renderTable(
       ['stream', 'subjects', 'holds', 'consumers'],
@@ -97,23 +86,9 @@ export function renderBusPage(): string {
         formatConsumers(stream),
       ]),
     ),
-    '## Requests',
-    "Some requests need a grant, which is a single-use token signed with a key derived from the user's API token.",
-    renderTable(
-      ['subject', 'answered by', 'sent by', 'grant'],
-      ENDPOINTS.map(({ subject, server, callers, grant }) => [
-        inlineCode(subject),
-        server,
-        callers.join(', '),
-        inlineCode(grant ?? ''),
-      ]),
-    ),
-    '## Between processes',
-    `Processes compare their clocks and [fitness](../operate/outages.md#when-a-host-is-half-broken) on ${inlineCode(peerSubject('SERVICE', 'RECIPIENT'))}. Each service can publish only under its own name.`,
-    `hook-runners [share hooks](../automation/hooks.md#hooks-on-standbys) on ${inlineCode(hookRunnerSubject('ADDRESS'))}.`,
     '## Events',
-    'Fields marked `?` are optional, and later releases may add more.',
-    renderTable(['type', 'subject', 'published by', 'fields of `data`'], eventRows),
+    `Each type has its own subject, so ${inlineCode(cloudEventType('pillar.created'))} is published on ${inlineCode(eventSubject('pillar.created'))}. Fields marked \`?\` are optional, and later releases may add more.`,
+    renderTable(['type', 'published by', 'fields of `data`'], eventRows),
   );
 }
 

@@ -17,12 +17,11 @@ export const SERVICE_SETTINGS: Readonly<Record<string, Settings>> = {
 };
 
 /** A table row, and the services that share it. */
-type Row = { cells: readonly string[]; required: boolean; services: string[] };
+type Row = { cells: readonly string[]; services: string[] };
 
 export function renderSettingsPage(): string {
   const rows = collectRows();
   const shared = rows.filter(({ services }) => services.length > 1);
-  const required = rows.filter((row) => row.required);
   const sections = Object.keys(SERVICE_SETTINGS).map((service) => {
     const serviceRows = rows.filter(({ services }) => services.length === 1 && services[0] === service);
     return `## ${service}\n\n${renderTable(
@@ -34,11 +33,6 @@ export function renderSettingsPage(): string {
     'Settings',
     'Services read their settings from environment variables, and an empty variable counts as unset. If any setting is missing or invalid, the service lists all the problems and exits with code 78.',
     'Settings with two names are secrets. Either set the `…_FILE` variable to a file that only its owner can read (mode 0600), or put the secret itself in the other variable.',
-    '## Required',
-    renderTable(
-      ['variable', 'services', 'meaning'],
-      required.map(({ cells: [name = '', , help = ''], services }) => [name, services.join(', '), help]),
-    ),
     '## Shared by several services',
     renderTable(
       ['variable', 'default', 'meaning', 'services'],
@@ -54,7 +48,7 @@ function collectRows(): Row[] {
     for (const setting of Object.values(settings)) {
       const cells = toCells(setting, service);
       const key = cells.join('\n');
-      const row = rows.get(key) ?? { cells, required: isRequired(setting), services: [] };
+      const row = rows.get(key) ?? { cells, services: [] };
       row.services.push(service);
       rows.set(key, row);
     }
