@@ -66,13 +66,18 @@ const STREAMS: readonly (readonly [string, string, string])[] = [
 ];
 
 export function renderBusPage(): string {
-  const eventRows = [
+  const events = [
     ...ESTATE_EVENT_TYPES.map((type) => [type, 'pillar-api'] as const),
     ...GENERATION_EVENT_TYPES.map((type) => [type, 'hook-runner'] as const),
     ...KEY_EVENT_TYPES.map((type) => [type, 'crypto-kms'] as const),
     ...TLS_EVENT_TYPES.map((type) => [type, 'tls-rotator'] as const),
     [AUDIT_ALERT_EVENT_TYPE, 'audit-sink'] as const,
-  ].map(([type, publisher]) => [inlineCode(cloudEventType(type)), publisher, formatEventFields(type)]);
+  ];
+  const similarEvents = Map.groupBy(events, ([type, publisher]) => `${publisher} ${formatEventFields(type)}`);
+  const eventRows = [...similarEvents.values()].map((group) => [
+    group.map(([type]) => inlineCode(cloudEventType(type))).join(', '),
+    ...group.slice(0, 1).flatMap(([type, publisher]) => [publisher, formatEventFields(type)]),
+  ]);
   return renderPage(
     'NATS subjects',
     'Each service has its own NATS user, with only the permissions that its subjects require. The full permissions are in `infra/nats/colonnade.conf`, and [the AsyncAPI document](../../packages/contracts/asyncapi.generated.json) describes the requests between services and the schema of every message.',
@@ -88,7 +93,7 @@ export function renderBusPage(): string {
     ),
     '## Events',
     `Each type has its own subject, so ${inlineCode(cloudEventType('pillar.created'))} is published on ${inlineCode(eventSubject('pillar.created'))}. Fields marked \`?\` are optional, and later releases may add more.`,
-    renderTable(['type', 'published by', 'fields of `data`'], eventRows),
+    renderTable(['types', 'published by', 'fields of `data`'], eventRows),
   );
 }
 

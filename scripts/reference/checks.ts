@@ -13,7 +13,12 @@ const VERDICT_LABELS = {
 } as const;
 const COLUMNS = ['references', 'schemas', 'certificates', 'lookupLoss'];
 
-type Trait = Exclude<keyof EntryPointRules, 'changes' | 'except' | 'saltNames' | 'isAutomatic'>;
+/** The manual leaves out the traits that only order the work inside pillar-api. */
+type InternalTrait = 'keepsMembers' | 'announcesMembersFirst';
+type Trait = Exclude<
+  keyof EntryPointRules,
+  'changes' | 'except' | 'saltNames' | 'isAutomatic' | InternalTrait
+>;
 const TRAITS: Readonly<Record<Trait | NonNullable<EntryPointRules['saltNames']>, string>> = {
   waivesLittle: '`--emergency` waives no check, and `--force` allows only lost lookups',
   all: 'any change to a pillar that controls Salt needs its own permission',
@@ -22,9 +27,6 @@ const TRAITS: Readonly<Record<Trait | NonNullable<EntryPointRules['saltNames']>,
   passesHarmless: 'protections hold it only if it changes a membership or a referenced grain',
   copiesRecords:
     "another user's records need `collection:assign-owner`, and encrypted values and tasks that deliver a token need `secret:reveal`",
-  keepsMembers: 'it commits the rule-based memberships that its plan showed, or plans again',
-  announcesMembersFirst:
-    'the events of rule-based members come before those of deleted collections and pillars',
 };
 
 const PROTECTION_NOTES: Readonly<Record<string, string>> = {
@@ -60,9 +62,8 @@ export function renderChecksPage(): string {
   ]);
   return renderPage(
     'Which changes are checked',
-    'Every change goes through the same checks, whichever command makes it. In this order, they look for:',
-    CHANGE_CHECKS.map(({ finds }, index) => `${index + 1}. ${finds}`).join('\n'),
-    'This table shows what happens when a change would break a [reference](../pillars/effects.md#writes-that-break-references), violate a [schema](../pillars/schemas.md), request a [certificate](../pillars/generated.md#certificates) that the CA would not sign for one of the affected minions, or [take a secret from a minion that looks it up](../pillars/effects.md#writes-that-take-a-secret-from-its-users). Only new problems count. The checks also take into account any memberships that rules would assign as a result of the change.',
+    'Colonnade checks every change before it writes it, and its error says what is wrong. A few checks depend on the kind of change.',
+    'The table shows what happens when a change would break a [reference](../pillars/effects.md#writes-that-break-references), violate a [schema](../pillars/schemas.md), request a [certificate](../pillars/generated.md#certificates) that the CA would not sign for one of the affected minions, or [take a secret from a minion that looks it up](../pillars/effects.md#writes-that-take-a-secret-from-its-users). Only new problems count. The checks also take into account any memberships that rules would assign as a result of the change.',
     renderTable(['change', ...COLUMNS.map(describeCheck), 'protections apply', 'other differences'], rows),
     'Some problems are allowed so that you can work in steps. For example, a script can add a minion before its pillars. Use `colonnade health` to find broken references and missing certificates, and `colonnade plan --check` to find schema violations.',
     '`--force` allows broken references, lost lookups and certificates that the CA refuses. It requires `pillar:write` for every name in the scope, because a minion whose merge fails gets no pillar at all. `--emergency` also allows schema violations. A proposal is checked like the change it contains, once when it is proposed and again when it is applied.',

@@ -3,10 +3,12 @@ import { PERMISSIONS, ROLE_PERMISSIONS } from '../../packages/contracts/src/http
 import { OPERATIONS, type Operation } from '../../packages/contracts/src/index.ts';
 import { inlineCode, renderPage, renderTable } from './markdown.ts';
 
+type AuditedRequest = { resource: string; verb: string; isAlwaysRecorded: boolean };
+
 export function renderHttpPage(): string {
   return renderPage(
     'HTTP operations',
-    'A running pillar-api describes every operation at `/docs`, with its fields and an example request and response. This page lists what you need to grant roles and to write an [audit policy](../security/audit.md#the-policy). Start with [HTTP API](http-api.md) for your first requests and the conventions that all operations share.',
+    'A running pillar-api describes every operation at `/docs`, with the permission that it needs, its fields, and an example request and response. This page lists what you need to grant roles and to write an [audit policy](../security/audit.md#the-policy). Start with [HTTP API](http-api.md) for your first requests and the conventions that all operations share.',
     'You need no token for `/healthz`, `/readyz`, `/openapi.json`, `/docs`, `/console/`, `/sign-in`, `/.well-known/openid-configuration` or `/.well-known/jwks.json`. `GET /metrics` requires `metrics:read`.',
     '## Permissions',
     renderTable(
@@ -14,9 +16,9 @@ export function renderHttpPage(): string {
       PERMISSIONS.map((permission) => [inlineCode(permission), listRolesWith(permission).join(', ')]),
     ),
     'Only [workloads](../automation/identities.md) have the permissions `identity:…` and `event:…`.',
-    '## Operations',
-    'The last column has the verb and the resource that an audit policy matches. Those in bold are always recorded, whatever the policy says.',
-    renderTable(['operation', 'permission', 'audited as'], (OPERATIONS as readonly Operation[]).map(toRow)),
+    '## Audited resources',
+    'An audit policy matches a request by its resource and verb. Verbs in bold are always recorded, whatever the policy says.',
+    renderTable(['resource', 'verbs'], listResourceRows()),
   );
 }
 
@@ -26,22 +28,32 @@ function listRolesWith(permission: (typeof PERMISSIONS)[number]): string[] {
   );
 }
 
-function toRow(operation: Operation): string[] {
-  const { method, path, permission, floor } = operation;
-  const audit = describeAudit(operation);
-  return [
-    inlineCode(`${method} ${path}`),
-    permission === 'anonymous' ? 'none' : inlineCode(permission),
-    floor ? `**${audit}**` : audit,
-  ];
+function listResourceRows(): string[][] {
+  const requests = (OPERATIONS as readonly Operation[]).flatMap(
+    (operation) => describeAudit(operation) ?? [],
+  );
+  return [...Map.groupBy(requests, ({ resource }) => resource)]
+    .toSorted(([a], [b]) => a.localeCompare(b, 'en'))
+    .map(([resource, group]) => [inlineCode(resource), formatVerbs(group)]);
 }
 
-function describeAudit({ method, path: route }: Operation): string {
+function formatVerbs(requests: readonly AuditedRequest[]): string {
+  return [...Map.groupBy(requests, ({ verb }) => verb)]
+    .map(([verb, group]) => (group.every(({ isAlwaysRecorded }) => isAlwaysRecorded) ? `**${verb}**` : verb))
+    .join(', ');
+}
+
+/** Returns undefined for a path that a policy matches with `nonResourceURLs`. */
+function describeAudit({ method, path: route, floor }: Operation): AuditedRequest | undefined {
   const params = Object.fromEntries([...route.matchAll(/:(\w+)/gu)].map(([, param]) => [param ?? '', 'x']));
   const { verb, objectRef } = describeRequest({ method, route, params, query: {} });
-  if (objectRef === undefined) return `${verb} ${route}`;
+  if (objectRef === undefined) return undefined;
   // pillar-api replaces the object of these requests before it records them.
   const { resource, subresource } =
     objectRef.resource === 'events' ? getEventRefFromBody(undefined, undefined) : objectRef;
-  return `${verb} ${subresource === undefined ? resource : `${resource}/${subresource}`}`;
+  return {
+    resource: subresource === undefined ? resource : `${resource}/${subresource}`,
+    verb,
+    isAlwaysRecorded: Boolean(floor),
+  };
 }

@@ -5,6 +5,7 @@ const source = new URL('../../packages/contracts/src/limits.ts', import.meta.url
 
 /** These size a batch or a wait. Nothing is refused or left out because of them. */
 const INTERNAL: readonly (keyof typeof LIMITS)[] = [
+  'auditCatchUpMs',
   'auditSearchMs',
   'auditSilenceMs',
   'bridgeReadEntries',
@@ -16,6 +17,7 @@ const INTERNAL: readonly (keyof typeof LIMITS)[] = [
   'refreshMinions',
   'scopeVersions',
   'sharedFilePieceBytes',
+  'webhookRetries',
 ];
 
 export function renderLimitsPage(): string {
