@@ -49,7 +49,7 @@ function describeAudit({ method, path: route, floor }: Operation): AuditedReques
   const { verb, objectRef } = describeRequest({ method, route, params, query: {} });
   if (objectRef === undefined) return undefined;
   // pillar-api replaces the object of these requests before it records them.
-  const { resource, subresource } =
+  const { resource = '', subresource } =
     objectRef.resource === 'events' ? getEventRefFromBody(undefined, undefined) : objectRef;
   return {
     resource: subresource === undefined ? resource : `${resource}/${subresource}`,
