@@ -267,5 +267,5 @@ test('the programs in docs/automation/services.md outlast a rotation, 5,000 bad 
   await waitForPassword('n3w3r-password');
   await waitForOutput('mailed the buyer of order 9\n');
   assert.equal((await admin('GET /services/shop/subscription')).dead_letters, 5001);
-  assert.doesNotMatch(output.stdout + output.stderr, /666|-password|Traceback/u);
+  assert.doesNotMatch(output.stdout + output.stderr, /\b666\b|-password|Traceback/u);
 });

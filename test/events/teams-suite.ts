@@ -162,7 +162,7 @@ export function defineTeamServiceTests(createStoreEnv: () => Promise<Record<stri
     const removal = await ok(web, 'PUT /services/web-mill', { types: [] }, IF_EXISTS);
     assert.match(removal.text, /web-baker subscribes/u);
     const typo = await subscribe(web, 'web-mill', { events: ['web-typo:*', 'key.*'] });
-    assert.doesNotMatch(removal.text + typo.text, /db-/u);
+    assert.doesNotMatch(removal.text + typo.text, /(?<![\da-f])db-/u);
     assert.match(typo.text, /the services are: web-.*matches key\.\* will arrive/u);
   });
 

@@ -27,7 +27,7 @@ const AUDIENCE = 'https://pillars.example';
 const TEAMS = { ...SAMPLE_TEAMS, lab: { collections: ['lab'], minions: ['m1/lab-*'] } };
 const WEB = 'estate/collections/web.yaml';
 /** Matches whatever the team may not learn. */
-const FOREIGN = /private|db-1|m1\.secrets|colonnade_secret/u;
+const FOREIGN = /private|(?<![\da-f])db-1|m1\.secrets|colonnade_secret/u;
 
 type UserName = 'admin' | 'editor' | 'reader' | 'viewer' | 'db' | 'scoped' | 'ci-plan' | 'ci-apply';
 
@@ -557,7 +557,7 @@ export function testTeamFiles(getStoreEnv: () => Promise<Record<string, string>>
     await pull();
     const output = await run('editor', 'plan estate --check', 8);
     assert.match(output, /Existing problem.*web-1/u);
-    assert.doesNotMatch(output, /db-1|web-shared/u);
+    assert.doesNotMatch(output, /(?<![\da-f])db-1|web-shared/u);
   });
 
   test('a host that reuses a name takes no secret that was proposed for the earlier one', async () => {

@@ -41,7 +41,7 @@ test('a hook runs only for the events that it names, unless it names them wrongl
 test("a retry repeats a service's event once, however often it is asked for", async () => {
   await world.addHook('external-event', 'a', 'echo first >> $OUT');
   await world.addHook('external-event', 'b', '[ -e $OUT.fixed ] && echo "$COLONNADE_EVENT_DATA" >> $OUT');
-  await world.publishServiceEvent('shop', 'paid', { card: '4111' }, '/retried');
+  await world.publishServiceEvent('shop', 'paid', { card: 'visa-4111' }, '/retried');
   const filter = { status: 'error', search: 'RETRIED', limit: 1, with_details: true } as const;
   const failed = await waitFor(
     'the failure',
@@ -58,8 +58,8 @@ test("a retry repeats a service's event once, however often it is asked for", as
     replies.map(({ status }) => status),
     ['ok', 'ok', 'ok'],
   );
-  assert.doesNotMatch(JSON.stringify(replies), /4111/u);
-  assert.deepEqual(await world.readOutput(), ['first', '{"card":"4111"}']);
+  assert.doesNotMatch(JSON.stringify(replies), /visa/u);
+  assert.deepEqual(await world.readOutput(), ['first', '{"card":"visa-4111"}']);
 });
 
 test('a rehearsal runs no hook, and allows nothing that one might have vetoed', async () => {

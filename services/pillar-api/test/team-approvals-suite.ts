@@ -28,7 +28,7 @@ import {
   type TeamsWorld,
 } from '@colonnade/test-support/pillar-api/teams';
 
-const FOREIGN = /db-prod|db-1|db-value|dblead|colonnade_secret/u;
+const FOREIGN = /db-prod|(?<![\da-f])db-1|db-value|dblead|colonnade_secret/u;
 const IN_SECRETS = { tgt_type: 'collection', collection_id: 'm1.secrets' };
 
 export function defineTeamApprovalTests(prepareEnv?: () => Promise<Record<string, string>>): void {

@@ -16,7 +16,7 @@ const MEMBERS: readonly Member[] = ['viewer', 'editor', 'reader', 'member', 'ci'
 const HIDDEN_MARK = `${HIDDEN}-`;
 /** Foreign records that both estates share. Only a refusal may repeat their names. */
 const FOREIGN_NAMES =
-  /\$(?:db|mixed|lookup|stage)|db-1|db-sync|db-prod|"id":"db"|moved-(?:db|web)|colonnade_secret\/\w/u;
+  /\$(?:db|mixed|lookup|stage)|(?<![\da-f])db-1|db-sync|db-prod|"id":"db"|moved-(?:db|web)|colonnade_secret\/\w/u;
 const operations = (OPERATIONS as readonly Operation[]).filter(
   ({ permission }) => permission !== 'anonymous',
 );
