@@ -23,14 +23,7 @@ export type { InboxOwner } from './exchange/inbox-owner.ts';
 export { deriveExchangeSecret, deriveExchangeUserKey } from './exchange/keys.ts';
 export { HEARTBEAT_MS } from './exchange/peers.ts';
 export { type FolderOwnerWatch, watchFolderOwner } from './folder-owner.ts';
-export {
-  type BusSnapshot,
-  type ConsumerLag,
-  connectInspector,
-  type Inspector,
-  type StoredDeadLetter,
-  type StreamStatus,
-} from './inspect.ts';
+export { connectInspector, type Inspector, type StoredDeadLetter } from './inspect.ts';
 export type { BusLogger } from './logger.ts';
 export {
   type NatsConfigOptions,
@@ -56,6 +49,8 @@ export {
 export { findNatsVersionProblem } from './requirements/server.ts';
 export { type BusRoute, type BusServiceOptions, createBusRoute, type RunningBusService } from './serve.ts';
 export { isStreamFull, type StreamSpace } from './stream-space.ts';
+export type { ConsumerLag, StreamStatus } from './stream-status.ts';
 export type { StreamSettings } from './streams.ts';
+export type { BusSnapshot } from './survey.ts';
 export { collectVitals } from './vitals.ts';
 export { isNoResponders, isNotPermitted, isTimeout } from './wire-error.ts';
