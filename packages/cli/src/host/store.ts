@@ -1,4 +1,3 @@
-import { createProgress } from '@colonnade/service-kit/progress';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { readStoreLocation } from './store-location.ts';
@@ -52,11 +51,8 @@ export const STORE_COMMANDS = [
       };
       const from = await readStoreLocation('from', options.from, sourceOptions);
       const to = await readStoreLocation('to', options.to, destinationOptions);
-      using progress = createProgress();
       const { copyStore } = await import('@colonnade/estate-store');
-      const report = await copyStore(from, to, {
-        onProgress: (table, rows) => progress.update(`${table}: ${rows} rows`),
-      });
+      const report = await copyStore(from, to);
       if (json) return await out.json(fromPlain(report));
       if (isHumanReadable) await out.line('Copied the store');
       await out.fields([

@@ -85,11 +85,7 @@ async function saveData(trial: Trial, dir: string): Promise<void> {
   for (const suffix of ['', '-wal'])
     await copyIfPresent(path.join(dataDir, STORE_FILE + suffix), path.join(workDir, ESTATE_FILE + suffix));
   const locate = (folder: string) => ({ kind: 'sqlite', path: path.resolve(folder, ESTATE_FILE) }) as const;
-  {
-    using progress = createProgress();
-    const onProgress = (table: string, rows: number) => progress.update(`${table}: ${rows} rows`);
-    await copyStore(locate(workDir), locate(dir), { onProgress });
-  }
+  await copyStore(locate(workDir), locate(dir));
   print('copying the keys and the streams');
   const { path: binary } = await findNatsServer({ report: print });
   await saveServerStreams(trial, binary, 'nats', dir);
