@@ -1,13 +1,12 @@
 export { toJsonLines } from './json-lines.ts';
 export { convertMinionFiles } from './minion-files.ts';
 export type { ConversionResult, FileProblem, FileWarning } from './problem.ts';
-export { computePullFileChanges, computePullFileChangesInSteps } from './repository/compute-pull.ts';
+export { computePullFileChanges } from './repository/compute-pull.ts';
 export { wouldOverwriteEdits } from './repository/overwritten-edits.ts';
 export {
   type EstateFolder,
   type LocatedRecord,
   readEstateFolder,
-  readEstateFolderInSteps,
 } from './repository/read-folder.ts';
 export { classifyEstateFile } from './repository/scope-paths.ts';
 export {
@@ -18,4 +17,4 @@ export {
 } from './repository/settings.ts';
 export type { StoredCollection } from './salt-rules.ts';
 export { convertSaltTree, type SaltTreeOptions } from './salt-tree.ts';
-export type { Steps } from './steps.ts';
+export { finishSteps, type Steps } from './steps.ts';

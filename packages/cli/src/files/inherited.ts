@@ -10,13 +10,17 @@ import {
   SETTINGS_FILE,
 } from '@colonnade/estate-files';
 import { usageErrorWithoutHelp } from '../errors.ts';
+import { runInterruptibly } from '../terminal/interruptible.ts';
 import { type FolderTexts, INHERITED_HEADER, readWorkingTree } from './folder.ts';
 
 /** The paths in the result are relative to the estate's folder. It is empty if nothing is inherited. */
-export function readInheritedFolder(folder: string): Pick<EstateFolder, 'records' | 'problems'> {
+export async function readInheritedFolder(
+  folder: string,
+  signal: AbortSignal,
+): Promise<Pick<EstateFolder, 'records' | 'problems'>> {
   const { texts, problems } = readInheritedTexts(folder);
   if (texts.size === 0) return { records: [], problems: [] };
-  const files = readEstateFolder(texts);
+  const files = await runInterruptibly(readEstateFolder(texts), signal);
   const relocate = <T extends { file: string }>(item: T): T => ({
     ...item,
     file: toEstatePath(item.file),
@@ -34,15 +38,19 @@ export function hasInheritedFiles(folder: string): boolean {
  * @param records undefined for a repository that doesn't belong to a team
  * @throws ColonnadeError `misconfigured`
  */
-export function computeInheritedChanges(
+export async function computeInheritedChanges(
   folder: string,
   records: readonly EstateFileRecord[] | undefined,
-): Map<string, string | undefined> {
+  signal: AbortSignal,
+): Promise<Map<string, string | undefined>> {
   const { texts, problems } = readInheritedTexts(folder);
   if (records === undefined) return new Map([...texts.keys()].map((file) => [toEstatePath(file), undefined]));
   const head = { repository: undefined, seen: 0, drifted: false };
-  const files = readEstateFolder(texts);
-  const pulled = files.problems.length > 0 ? undefined : computePullFileChanges(texts, files, records, head);
+  const files = await runInterruptibly(readEstateFolder(texts), signal);
+  const pulled =
+    files.problems.length > 0
+      ? undefined
+      : await runInterruptibly(computePullFileChanges(texts, files, records, head), signal);
   // Writing through a link could change files outside the folder.
   if (pulled === undefined || isLinkOrFile(folder) || problems.length + pulled.problems.length > 0)
     throw usageErrorWithoutHelp(

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ChangeRow } from '@colonnade/contracts';
-import { readEstateFolder } from '@colonnade/estate-files';
+import { finishSteps, readEstateFolder } from '@colonnade/estate-files';
 import { filterRelevantNotes } from './notes.ts';
 
 function getNotes(file: string, text: string, changes: ChangeRow[] = [], changes_more = 0): string[] {
-  const files = readEstateFolder(new Map([[file, text]]));
+  const files = finishSteps(readEstateFolder([[file, text]]));
   assert.deepEqual(files.problems, []);
   const notes = filterRelevantNotes(files, { changes, changes_more, problems: [] });
   return notes.map(({ line, reason }) => `${line} ${reason}`);

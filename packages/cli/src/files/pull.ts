@@ -2,12 +2,12 @@ import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ColonnadeError, type EstateFileRecord, formatQuantity, formatShortList } from '@colonnade/contracts';
 import {
-  computePullFileChangesInSteps,
+  computePullFileChanges,
   type EstateFolder,
   type FileProblem,
+  finishSteps,
   PARTIAL_ESTATE_MARKER_FILE,
   readEstateFolder,
-  readEstateFolderInSteps,
   SETTINGS_FILE,
   wouldOverwriteEdits,
 } from '@colonnade/estate-files';
@@ -53,7 +53,7 @@ export const pullCommand = defineCommand({
     const { signal } = session;
     const { texts, problems } = readWorkingTree(folder);
     const files = await runInterruptibly(
-      readEstateFolderInSteps(countProgress('Parsed', [...texts], 'files')),
+      readEstateFolder(countProgress('Parsed', [...texts], 'files')),
       signal,
     );
     const refuse = (pullProblems: readonly FileProblem[]) => refusePull(session, folder, pullProblems);
@@ -74,11 +74,12 @@ export const pullCommand = defineCommand({
       stored?.team === undefined
         ? undefined
         : (await downloadEstateRecords(session, repository, undefined, 'true')).records;
-    const allFiles = { ...files, records: [...files.records, ...readInheritedFolder(folder).records] };
+    const inheritedFiles = await readInheritedFolder(folder, signal);
+    const allFiles = { ...files, records: [...files.records, ...inheritedFiles.records] };
     if (await reportSuspectedSecrets(session, folder, [...records, ...(inherited ?? [])], allFiles))
       return EXIT.refused;
     const pulled = await runInterruptibly(
-      computePullFileChangesInSteps(texts, files, records, {
+      computePullFileChanges(texts, files, records, {
         repository,
         seen: head.seen,
         drifted: head.drifted === true,
@@ -94,7 +95,7 @@ export const pullCommand = defineCommand({
         { texts, pulled: pulled.texts, hasDrifted: head.drifted === true },
         options.yes,
       );
-    const inheritedChanges = computeInheritedChanges(folder, inherited);
+    const inheritedChanges = await computeInheritedChanges(folder, inherited, signal);
     for (const [file, text] of inheritedChanges) pulled.texts.set(file, text);
     const ownedPart = stored?.owns.every(({ kind }) => kind !== 'all') ? 'scopes' : undefined;
     const part = inherited === undefined ? ownedPart : 'team';
@@ -227,7 +228,7 @@ async function protectUnappliedEdits(
 }
 
 function getSeenClock(texts: ReadonlyMap<string, string>): number | undefined {
-  return readEstateFolder(new Map([[SETTINGS_FILE, texts.get(SETTINGS_FILE) ?? '']])).settings?.seen;
+  return finishSteps(readEstateFolder([[SETTINGS_FILE, texts.get(SETTINGS_FILE) ?? '']])).settings?.seen;
 }
 
 function formatFileList(files: readonly string[]): string {

@@ -13,7 +13,7 @@ import {
   zEstateFileRecord,
   zPlan,
 } from '@colonnade/contracts';
-import { type EstateFolder, readEstateFolderInSteps, SETTINGS_FILE } from '@colonnade/estate-files';
+import { type EstateFolder, readEstateFolder, SETTINGS_FILE } from '@colonnade/estate-files';
 import { countProgress, createProgress } from '@colonnade/service-kit/progress';
 import { parsePath } from '@colonnade/value/outline';
 import { usageErrorWithoutHelp } from '../errors.ts';
@@ -50,7 +50,7 @@ export async function checkEstateFolder(
     throw usageErrorWithoutHelp(`${label} has no ${SETTINGS_FILE}; ${advice}`);
   }
   const files = await runInterruptibly(
-    readEstateFolderInSteps(countProgress('Parsed', [...texts], 'files')),
+    readEstateFolder(countProgress('Parsed', [...texts], 'files')),
     signal,
   );
   // A failed checkout or a mistyped command can leave only estate.yaml, and max_deletions wouldn't stop a small estate

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type EstateFileRecord, SECRET_MASK } from '@colonnade/contracts';
-import { readEstateFolder } from '@colonnade/estate-files';
+import { finishSteps, readEstateFolder } from '@colonnade/estate-files';
 import { fromPlain } from '@colonnade/value';
 import { createMarker } from '@colonnade/value/outline';
 import { createSuspectedSecretRowPredicate } from './conceal.ts';
@@ -121,7 +121,7 @@ test('Markdown shows neither likely secrets, nor their old values, nor their cop
 });
 
 const buildShopFiles = (db: string) => ({
-  ...readEstateFolder(new Map([['collections/shop.yaml', `pillars:\n  db:\n    port: 1\n    ${db}\n`]])),
+  ...finishSteps(readEstateFolder([['collections/shop.yaml', `pillars:\n  db:\n    port: 1\n    ${db}\n`]])),
   folder: 'estate',
 });
 

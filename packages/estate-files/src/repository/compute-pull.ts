@@ -13,7 +13,7 @@ import {
 } from '@colonnade/value';
 import { describeFieldPath, encodeOutlineKey } from '@colonnade/value/outline';
 import type { FileProblem } from '../problem.ts';
-import { finishSteps, type Steps } from '../steps.ts';
+import type { Steps } from '../steps.ts';
 import {
   type EstateFolder,
   getPillarSectionEntries,
@@ -40,13 +40,7 @@ export type PullFileChanges = { texts: Map<string, string | undefined>; problems
  * scope's main file.
  * @param folder the result of reading `texts`, which must have no problems
  */
-export function computePullFileChanges(
-  ...args: Parameters<typeof computePullFileChangesInSteps>
-): PullFileChanges {
-  return finishSteps(computePullFileChangesInSteps(...args));
-}
-
-export function* computePullFileChangesInSteps(
+export function* computePullFileChanges(
   texts: ReadonlyMap<string, string>,
   folder: EstateFolder,
   records: readonly EstateFileRecord[],

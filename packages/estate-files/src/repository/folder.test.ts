@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeOrdered, zEstateFileRecord } from '@colonnade/contracts';
+import { finishSteps } from '../steps.ts';
 import { computePullFileChanges } from './compute-pull.ts';
 import { readEstateFolder } from './read-folder.ts';
 
@@ -9,7 +10,7 @@ type Files = Readonly<Record<string, string>>;
 const WEB = 'name: Web\npillars:\n  nginx:\n    workers: 8   # one for each core\n    password: !secret\n';
 const CLEAN: Files = { 'estate.yaml': 'version: 1\nseen: 3\n', 'collections/web.yaml': WEB };
 
-const read = (files: Files) => readEstateFolder(new Map(Object.entries(files)));
+const read = (files: Files) => finishSteps(readEstateFolder(Object.entries(files)));
 const readRecords = (files: Files) => read(files).records.map(({ record }) => record);
 const readLines = (files: Files) =>
   readRecords(files).map((record) => encodeOrdered(zEstateFileRecord, record));
@@ -17,11 +18,8 @@ const readLines = (files: Files) =>
 /** Returns the changes that a pull from `estate` makes to `files`. */
 function pull(files: Files, estate: Files) {
   const state = { repository: undefined, seen: 3, drifted: false };
-  const { texts, problems } = computePullFileChanges(
-    new Map(Object.entries(files)),
-    read(files),
-    readRecords(estate),
-    state,
+  const { texts, problems } = finishSteps(
+    computePullFileChanges(new Map(Object.entries(files)), read(files), readRecords(estate), state),
   );
   return problems.length > 0 ? problems : Object.fromEntries(texts);
 }

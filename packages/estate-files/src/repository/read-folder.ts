@@ -21,7 +21,7 @@ import {
 } from '@colonnade/value';
 import { decodeOutlineKey, describeFieldPath } from '@colonnade/value/outline';
 import { isPlainMapping } from '../read-sls.ts';
-import { finishSteps, type Steps } from '../steps.ts';
+import type { Steps } from '../steps.ts';
 import { type FileFindings, type ParsedFile, parseEstateFile, runFileCheck } from './read-file.ts';
 import { getSchemaEntries, parseSchemaEntry } from './schemas.ts';
 import {
@@ -61,11 +61,7 @@ export type EstateFolder = FileFindings & {
 };
 
 /** Parses an estate folder, given the contents of its files by path. */
-export function readEstateFolder(texts: Iterable<readonly [file: string, text: string]>): EstateFolder {
-  return finishSteps(readEstateFolderInSteps(texts));
-}
-
-export function* readEstateFolderInSteps(
+export function* readEstateFolder(
   texts: Iterable<readonly [file: string, text: string]>,
 ): Steps<EstateFolder> {
   const findings: FileFindings = { problems: [], notes: [] };

@@ -72,7 +72,7 @@ export async function readFileEstate(folder: string, signal: AbortSignal): Promi
       `${folder} belongs to a repository that owns only part of the estate, so its pillars would be incomplete. To get the whole estate, run "colonnade pull" with a new folder and no --repository.`,
     );
   const files = await checkEstateFolder(folder, readWorkingTree(folder), signal);
-  const inherited = readInheritedFolder(folder);
+  const inherited = await readInheritedFolder(folder, signal);
   const located = combineWithInherited(files.records, inherited.records);
   const records = located.map(({ record }) => record);
   const unreadable = new Map(
