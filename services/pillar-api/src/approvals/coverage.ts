@@ -2,9 +2,9 @@
 import { describeMinionKey, formatQuantity, minionTarget, type TargetPlace } from '@colonnade/contracts';
 import { type EstateStore, type ProtectionRecord, splitMinionKey } from '@colonnade/estate-store';
 import { iterateRows } from '../estate/estate.ts';
-import { formatMinionKey } from '../minions/reach.ts';
+import { formatMinionKey, includeDescendants } from '../minions/reach.ts';
 
-type Store = Pick<EstateStore, 'listMinions' | 'getBranch'>;
+type Store = Pick<EstateStore, 'listMinions' | 'listCollections'>;
 type Coverage = Pick<ProtectionRecord, 'collection' | 'via'> | undefined;
 
 const MAX_LISTED_MINIONS = 10;
@@ -56,20 +56,18 @@ function describeCoverage(coverage: Coverage): string | undefined {
 
 async function findUncoveredMinions(store: Store, before: Coverage, after: Coverage): Promise<string[]> {
   if (after !== undefined && after.collection === undefined) return [];
-  const branches = new Map<string, string[]>();
+  const stillCovered = await includeDescendants(
+    store,
+    after?.collection === undefined ? [] : [after.collection],
+  );
+  const collections =
+    before?.collection === undefined
+      ? undefined
+      : [...(await includeDescendants(store, [before.collection]))];
   const uncovered: string[] = [];
-  for await (const minion of iterateRows((page) => store.listMinions({ withServices: true }, page))) {
-    for (const id of minion.collections)
-      if (!branches.has(id))
-        branches.set(
-          id,
-          (await store.getBranch(id)).map((collection) => collection.id),
-        );
-    const ancestorIds = minion.collections.flatMap((id) => branches.get(id) ?? []);
-    const isCovered = (coverage: Coverage) =>
-      coverage !== undefined &&
-      (coverage.collection === undefined || ancestorIds.includes(coverage.collection));
-    if (isCovered(before) && !isCovered(after)) uncovered.push(formatMinionKey(minion));
-  }
+  for await (const minion of iterateRows((page) =>
+    store.listMinions({ collections, withServices: true }, page),
+  ))
+    if (!minion.collections.some((id) => stillCovered.has(id))) uncovered.push(formatMinionKey(minion));
   return uncovered;
 }
