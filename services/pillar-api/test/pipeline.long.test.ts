@@ -480,7 +480,7 @@ describe('narrow roles', () => {
     assert.equal((await listGenerated('left-2'))[0]?.pid, leftover.pid);
   });
 
-  test('values whose recipe is gone stay, an admin can delete them, and they do not block a rename', async () => {
+  test('values whose recipe is gone stay, an admin can delete them, and a rename never does', async () => {
     for (const count of [70, 140, 210]) {
       const { pid } = await addPillar('db', 'app_keys', { outline: buildRecipes(70) }, narrow);
       await waitFor('the values', async () => (await listGenerated('db-1')).length === count, {
@@ -500,17 +500,18 @@ describe('narrow roles', () => {
       { limitMs: 120_000 },
     );
     assertProblem(await send('DELETE', `/pillars/${live.pid}`), 409, 'conflict');
-    const { clock } = expectOk(await send('POST', `${toMinionUrl('db-1')}/move`, { id: 'db-9' }));
-    const types = [
-      'minion.deleted',
-      'minion.registered',
-      ...orphans.map(() => 'pillar.deleted'),
-      'pillar.moved',
-    ];
+    const rename = () => send('POST', `${toMinionUrl('db-1')}/move`, { id: 'db-9' });
+    const refused = await rename();
+    assertProblem(refused, 409, 'conflict');
+    assert.match(String(toPlainBody(refused).detail), /209 pillars .* 208 leftover generated values/u);
+    for (const { pid } of orphans.splice(0, 9)) expectOk(await send('DELETE', `/pillars/${pid}`));
+    const { clock } = expectOk(await rename());
+    const moved = [live, ...orphans];
+    const types = ['minion.deleted', 'minion.registered', ...moved.map(() => 'pillar.moved')];
     assert.deepEqual(await waitForEventTypes(clock, types.length), types);
     assert.deepEqual(
-      (await listGenerated('db-9')).map(({ pid }) => pid),
-      [live.pid],
+      new Set((await listGenerated('db-9')).map(({ pid }) => pid)),
+      new Set(moved.map(({ pid }) => pid)),
     );
   });
 });

@@ -42,7 +42,7 @@ export function minionMoveRoutes({ estate, kms }: RouteDeps): readonly Route[] {
       await requireTeamPermissionOn(principal, 'minion:write', minionTarget(to.id, to.master));
       const before = await checkDestination(estate, to);
       const minionPillars = await findPillarsToMove(estate, principal, minion);
-      // The pipeline deletes the generated values that stay behind.
+      // The pipeline deletes the certificates that stay behind.
       const pillars = minionPillars.filter(
         (pillar) => !wouldChangeCertificateNames(pillar, toDestination(pillar, to)),
       );
@@ -107,28 +107,28 @@ async function buildInventoryCopy(
 }
 
 /**
- * Returns the pillars to move. Generated values whose recipe is gone are included if they fit.
+ * Returns the pillars to move, including the generated values whose recipe is gone.
  * @throws ColonnadeError `conflict` if the pillars do not fit in one transaction | `forbidden`
  */
 async function findPillarsToMove(estate: Estate, principal: Principal, minion: MinionKey) {
-  const measureBytes = (batch: readonly PillarRecord[]) =>
-    batch.reduce((sum, { value }) => sum + toCanonicalBytes(value).length, 0);
-  const fitsInBatch = (batch: readonly PillarRecord[]) =>
-    batch.length <= LIMITS.batchPillars && measureBytes(batch) <= LIMITS.batchBytes;
-  const allPillars = await readMinionScopePillars(estate.store, minion);
-  const orphans = new Set(await findOrphanedValues(estate.store, allPillars));
-  if (![...orphans].every(await createPermissionFilter(principal, 'secret:reveal')))
+  const pillars = await readMinionScopePillars(estate.store, minion);
+  const orphans = await findOrphanedValues(estate.store, pillars);
+  const leftovers = formatQuantity(orphans.length, 'leftover generated value');
+  if (!orphans.every(await createPermissionFilter(principal, 'secret:reveal')))
     throw new ColonnadeError(
       'forbidden',
-      `the minion has ${formatQuantity(orphans.size, 'leftover generated value')}, which only someone with secret:reveal can move. An admin can also remove leftover values with "colonnade pillar delete"`,
+      `the minion has ${leftovers}, which only someone with secret:reveal can move. An admin can also remove leftover values with "colonnade pillar delete"`,
     );
-  if (fitsInBatch(allPillars)) return allPillars;
-  const pillars = allPillars.filter((pillar) => !orphans.has(pillar));
-  if (fitsInBatch(pillars)) return pillars;
+  const bytes = pillars.reduce((sum, { value }) => sum + toCanonicalBytes(value).length, 0);
+  if (pillars.length <= LIMITS.batchPillars && bytes <= LIMITS.batchBytes) return pillars;
+  const alternative =
+    orphans.length === 0
+      ? ''
+      : `, or have an admin remove some of its ${leftovers} with "colonnade pillar delete"`;
   throw new ColonnadeError(
     'conflict',
-    `the minion has ${formatQuantity(pillars.length, 'pillar')} of ${measureBytes(pillars)} bytes; at most ${LIMITS.batchPillars} of ${LIMITS.batchBytes} bytes ` +
-      'can be moved in one transaction: move some elsewhere first (POST /pillars/{pid}/move)',
+    `the minion has ${formatQuantity(pillars.length, 'pillar')} of ${bytes} bytes; at most ${LIMITS.batchPillars} of ${LIMITS.batchBytes} bytes ` +
+      `can be moved in one transaction: move some elsewhere first (POST /pillars/{pid}/move)${alternative}`,
   );
 }
 
