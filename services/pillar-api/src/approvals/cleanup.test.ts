@@ -99,6 +99,41 @@ test('a closed proposal loses a plain value once the estate has a secret in its 
   assert.deepEqual(kept, [toContent('motd'), undefined]);
 });
 
+test('a proposal keeps no plain value whose place a secret had while it was open', async () => {
+  await using stack = new AsyncDisposableStack();
+  const { store, write, add } = await openEstate(stack);
+  const secret = { value: 'sealed', isSecret: true };
+  const remove = (pid: string) => writeTick(store, { kind: 'pillar.delete', pid, expectTick: undefined });
+  await writeTick(store, createPillar('earlier', secret));
+  await remove('earlier');
+  const since = (await store.getVersion('earlier'))?.tick;
+  const toContent = (...names: string[]) =>
+    serializeProposedWrite({
+      mutations: names.map((name) => createPillar(`new-${name}`, { name })),
+      events: [],
+    });
+  await add('expired', 'open', 8, undefined, { since }, toContent('moved', 'deleted', 'earlier', 'plain'));
+  await writeTick(
+    store,
+    createPillar('moved', secret),
+    createPillar('deleted', secret),
+    createPillar('plain'),
+  );
+  const place = { ...rootTarget, name: 'elsewhere' };
+  const { tick: created } = (await store.getPillar('moved')) ?? assert.fail();
+  await writeTick(store, {
+    kind: 'pillar.move',
+    pid: 'moved',
+    expectTick: created,
+    place,
+    value: 'sealed',
+  });
+  await remove('deleted');
+  await closeExpiredProposals({ store, write }, { trustedNowMs: Date.now } as DateGuard);
+  const { rows } = await store.listProposals('closed', { after: undefined, limit: 1 });
+  assert.equal(await store.getKeptProposalContent(rows[0]?.id ?? ''), toContent('earlier', 'plain'));
+});
+
 for (const [action, mutation] of [
   ['sealing', { kind: 'pillar.update', pid: 'pin', expectTick: undefined, value: 'sealed', isSecret: true }],
   ['purging', { kind: 'pillar.purge', pid: 'pin', expectTick: undefined }],

@@ -27,7 +27,7 @@ export async function closeProposal(
   how?: ProposalCloseKind,
 ): Promise<void> {
   const closed = endProposal(proposal, 'closed', by, reason, how);
-  const kept = await buildKeptContent(store, proposal.id);
+  const kept = await buildKeptContent(store, proposal);
   await write({ by, ...buildProposalWrite(closed, { type: 'proposal.closed', by }, kept) });
 }
 

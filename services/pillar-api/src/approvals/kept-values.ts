@@ -18,6 +18,7 @@ import {
   type PillarVersion,
   parseProposedWrite,
   serializeProposedWrite,
+  type VersionMetadata,
 } from '@colonnade/estate-store';
 import { parseValue, type Value } from '@colonnade/value';
 import {
@@ -45,6 +46,7 @@ type Store = Estate['store'];
 type Write = { mutation: Mutation; base: PillarVersion | undefined; after: PillarDraft | undefined };
 
 const MAX_PILLARS = 100;
+const VERSIONS_PER_QUERY = 100;
 
 export function computeKeptUntilMs({ ended, expiresAtMs }: Proposal): number {
   return (ended?.atMs ?? expiresAtMs) + LIMITS.closedProposalMs;
@@ -52,31 +54,60 @@ export function computeKeptUntilMs({ ended, expiresAtMs }: Proposal): number {
 
 /** Returns the content that an open proposal keeps when it is closed: its pillars, without any ciphertext. */
 export async function buildKeptContent(
-  store: Pick<Store, 'getProposalContent' | 'getVersion' | 'findPillar'>,
-  id: string,
+  store: Store,
+  { id, since = 0 }: Proposal,
 ): Promise<string | undefined> {
   const text = await store.getProposalContent(id);
   if (text === undefined) return undefined;
+  const secretsByScope = new Map<string, Promise<VersionMetadata[]>>();
+  const listRecentSecrets = (scope: string) =>
+    secretsByScope.getOrInsertComputed(scope, () => listSecretVersionsAfter(store, scope, since));
   const mutations: Mutation[] = [];
   for (const mutation of parseProposedWrite(text).mutations)
-    if (getWrittenPid(mutation) !== undefined && !(await showsSecret(store, mutation)))
+    if (getWrittenPid(mutation) !== undefined && !(await showsSecret(store, mutation, listRecentSecrets)))
       mutations.push(withoutCiphertext(mutation));
   return serializeProposedWrite({ mutations, events: [] });
 }
 
-/** Whether the mutation has a plain value where the estate has a secret. Closing it must end that exposure. */
-async function showsSecret(store: Pick<Store, 'getVersion' | 'findPillar'>, mutation: Mutation) {
+/**
+ * Whether the mutation has a plain value where the estate has a secret, or had one while the proposal was open. Closing
+ * it must end that exposure.
+ */
+async function showsSecret(
+  store: Store,
+  mutation: Mutation,
+  listRecentSecrets: (scope: string) => Promise<VersionMetadata[]>,
+): Promise<boolean> {
   const pid = getExistingPid(mutation);
   const own = pid === undefined ? undefined : await store.getVersion(pid);
   const after = computePillarAfter(mutation, own);
   if (after === undefined) return false;
+  const isShown = (version: PillarDraft | undefined) =>
+    version !== undefined && isPlainWhereSecret(after, version);
   // Another pillar may have taken the place.
   const rival = await store.findPillar(after.tgtType, after.tgtId, after.name, after.pillarenv);
-  const versions = [
-    own,
-    rival?.isSecret && rival.pid !== pid ? await store.getVersion(rival.pid) : undefined,
-  ];
-  return versions.some((current) => current !== undefined && isPlainWhereSecret(after, current));
+  if ([own, rival, await readBase(store, mutation)].some(isShown)) return true;
+  for (const version of await listRecentSecrets(after.pillarenv)) {
+    const isInPlace = version.pillarenv === after.pillarenv && version.name === after.name;
+    if ((isInPlace || version.pid === pid) && isShown(await store.getVersion(version.pid, version.tick)))
+      return true;
+  }
+  return false;
+}
+
+async function listSecretVersionsAfter(
+  store: Store,
+  scope: string,
+  tick: number,
+): Promise<VersionMetadata[]> {
+  const versions: VersionMetadata[] = [];
+  for (let after: VersionMetadata | undefined; ;) {
+    const page = await store.listNewestChanges([scope], { after, limit: VERSIONS_PER_QUERY });
+    const recent = page.filter((version) => version.tick > tick);
+    versions.push(...recent.filter(({ isSecret }) => isSecret));
+    if (recent.length < VERSIONS_PER_QUERY) return versions;
+    after = recent.at(-1);
+  }
 }
 
 function withoutCiphertext(mutation: Mutation): Mutation {

@@ -70,7 +70,7 @@ async function withdrawFrom(
 ): Promise<EstateWrite> {
   const event = { type: 'proposal.closed', by } as const;
   if (listAuthors(proposal).some(isAffected)) {
-    const kept = await buildKeptContent(store, proposal.id);
+    const kept = await buildKeptContent(store, proposal);
     return buildProposalWrite(endProposal(proposal, 'closed', by, reason), event, kept);
   }
   return { mutations: buildApprovalRemoval(proposal, by, isAffected) };

@@ -327,7 +327,7 @@ export function proposalRoutes(deps: RouteDeps): readonly Route[] {
         const finish = async () => annotateAudit({ [RESULT_ANNOTATION]: resolution });
         const refusal = findCloseRefusal(reviewer, proposal, proposal.protections);
         if (refusal !== undefined) return refusal;
-        const kept = erases ? undefined : await buildKeptContent(estate.store, proposal.id);
+        const kept = erases ? undefined : await buildKeptContent(estate.store, proposal);
         return { ...transitionTo(closed, { type: 'proposal.closed', by }, kept), finish };
       });
     }),
