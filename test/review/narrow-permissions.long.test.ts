@@ -137,6 +137,32 @@ describe('exposure', () => {
     });
     assert.equal(response.status, 202, await response.text());
     assert.deepEqual(await listExposure('user=lead'), ['field was-plain']);
+    const [{ id } = {}] = (await callOk('GET /proposals?state=open')).items as Row[];
+    await callOk(`POST /proposals/${id}/close`);
+    assert.deepEqual(await listExposure('user=lead'), ['field was-plain']);
+    await callOk(`PUT /pillars/${pid}/outline`, { outline }, ANY_VERSION);
+    assert.deepEqual(await listExposure('user=lead'), []);
+  });
+
+  test('lists a secret that takes the place of a plain value in a closed proposal, until it is replaced', async () => {
+    const proposeAndClose = async (name: string, content: object, query = '') => {
+      const body = { ...collectionTarget('vault'), name, ...content };
+      const { id } = await callOk('POST /pillars?propose=true', body);
+      await callOk(`POST /proposals/${id}/close${query}`);
+    };
+    await proposeAndClose('erased', { value: 'hunter2' }, '?erase=true');
+    await proposeAndClose('hidden_in_proposal', { value: 'hunter2', is_secret: true });
+    await proposeAndClose('same_key', { value: { key: 'hunter2' } });
+    await proposeAndClose('other_key', { value: { user: 'ann' } });
+    await addSecret('vault', 'hidden_in_proposal');
+    const { pid } = await addSecret('vault', 'erased');
+    await callOk(`POST /pillars/${pid}/rename`, { name: 'renamed' }, ANY_VERSION);
+    const outline = { user: 'ann', key: { '!secret': 'hunter2' } };
+    for (const name of ['same_key', 'other_key'])
+      await callOk('POST /pillars', { ...collectionTarget('vault'), name, outline });
+    assert.deepEqual((await listExposure('user=lead')).sort(), ['renamed was-plain', 'same_key was-plain']);
+    await callOk(`POST /pillars/${pid}/replace`, { value: 'another' }, ANY_VERSION);
+    assert.deepEqual(await listExposure('user=lead'), ['same_key was-plain']);
   });
 
   test('follows a minion through renames and moves, in both directions', async () => {

@@ -63,7 +63,7 @@ export async function prepareApply(
 
   const atMs = Date.now();
   const written = summarizeChanges(await describeChanges(estate.store, outcome?.records ?? []));
-  const applied = endProposal({ ...proposal, ...written }, 'applied', appliedBy);
+  const applied = endProposal({ ...proposal, ...written, plainPlaces: undefined }, 'applied', appliedBy);
   const proposalWrite = buildProposalWrite(applied, { type: 'proposal.applied', by: appliedBy });
   const sharedGuard = { kind: 'scope.requireSharedUnchanged', since: clock.tick } as const;
   const scopeGuards = (plan.facts?.unguarded ?? [])

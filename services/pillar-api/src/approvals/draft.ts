@@ -11,12 +11,13 @@ import { toCanonicalBytes } from '@colonnade/value';
 import { getExistingPid } from '../effects/simulate-mutations.ts';
 import { getCurrentReason } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { ProposableWrite, ProposalContent } from '../estate/pipeline-types.ts';
+import { filterChangesByKind, type ProposableWrite, type ProposalContent } from '../estate/pipeline-types.ts';
 import { listProposalPlaces } from '../estate/proposal-places.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { separateMoves } from '../git/change-rows.ts';
 import { findProposedSecretFields } from '../git/proposed-secrets.ts';
+import { digestPlainPlaces } from '../secrets/plain-places.ts';
 import { closeProposal } from './cleanup.ts';
 import { describeChangesFromBase } from './outdated.ts';
 import { getPersonName, type Person } from './people.ts';
@@ -100,7 +101,11 @@ export async function createProposal(deps: DraftDeps, draft: ProposalDraft): Pro
       field: 'propose',
     });
   }
-  const proposal = { ...draftProposal(draft, rows, 'open'), since, sealed, isForGit };
+  // A deferred step's value is only a placeholder.
+  const plainPlaces = digestPlainPlaces(
+    filterChangesByKind(draft.records, 'pillar').filter(({ deferred }) => !deferred),
+  );
+  const proposal = { ...draftProposal(draft, rows, 'open'), since, sealed, isForGit, plainPlaces };
   const ownProposals = (await readOpenProposals(store)).filter(
     ({ author, expiresAtMs }) => getPersonName(author) === by && expiresAtMs > Date.now(),
   );

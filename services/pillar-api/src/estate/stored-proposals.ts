@@ -32,6 +32,8 @@ type ProposalDetails = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 
   changesMore: number;
   /** Where the changed records are. No team sees a proposal without them. */
   places?: readonly ProposalPlace[] | undefined;
+  /** The digests of the places where it shows new plain values. They outlast the values, unless it is applied. */
+  plainPlaces?: readonly string[] | undefined;
   /** The sources of the moves in `changes`. */
   moves?: readonly PlannedMove[] | undefined;
   /** Without it, the proposal's view has no `written`. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { joinOutline } from '@colonnade/contracts';
+import { joinOutline, toLookupPillarName } from '@colonnade/contracts';
 import type { PillarVersion } from '@colonnade/estate-store';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
 import { toExposedSecrets } from './secrets.ts';
@@ -13,6 +13,7 @@ const buildSecretFields = (ids: Record<string, string>) => {
   const value = Object.fromEntries(Object.entries(ids).map(([key, id]) => [key, { '!sealed': id }]));
   return { value: joinOutline(buildWholeSecret('x').value, { value, hidden: false }) };
 };
+const buildPlain = (value: Record<string, string>) => ({ value, isSecret: false });
 const ADA = { updatedBy: 'ada' };
 const PURGED = { value: null, purged: true };
 
@@ -87,6 +88,43 @@ const CASES: Record<string, [Partial<PillarVersion>[], string, AuditedReveal?]> 
     'a wrote,revealed',
   ],
   'a purge hides where a field came from': [[PURGED, buildSecretFields({ a: ID_A })], 'a purged'],
+  'a field was plain, and was removed before it became secret': [
+    [buildPlain({ a: 'old' }), buildPlain({}), buildSecretFields({ a: ID_A, b: ID_B })],
+    'a was-plain',
+  ],
+  'a field had another plain value in between': [
+    [buildPlain({ a: 'old' }), buildPlain({ a: 'todo' }), buildSecretFields({ a: ID_A })],
+    'a was-plain',
+  ],
+  'an earlier purge hides whether a field was plain': [
+    [PURGED, buildPlain({}), buildSecretFields({ a: ID_A })],
+    'a purged',
+  ],
+  'a write that purged nothing proves that the last plain value differs': [
+    [
+      buildPlain({ a: '' }),
+      buildPlain({ a: 'todo' }),
+      buildPlain({ a: 'todo' }),
+      buildSecretFields({ a: ID_A }),
+    ],
+    '',
+  ],
+  'except for a lookup secret, whose values are encrypted without a purge': [
+    [buildPlain({ a: 'old' }), buildSecretFields({ a: ID_A })].map((draft) => ({
+      ...draft,
+      name: toLookupPillarName({ name: 'db' }),
+    })),
+    'a was-plain',
+  ],
+  'a field that was plain is replaced': [
+    [
+      buildPlain({ a: 'old' }),
+      buildPlain({}),
+      buildSecretFields({ a: ID_A }),
+      buildSecretFields({ a: ID_B }),
+    ],
+    '',
+  ],
   'a field was unsealed, and that was undone': [
     [
       buildSecretFields({ a: ID_A, b: ID_B }),

@@ -1,6 +1,7 @@
-import { isWholeSecret, readOutline } from '@colonnade/contracts';
+import { getLookupName, isWholeSecret, listReadableScalars, readOutline } from '@colonnade/contracts';
 import type { PillarVersion } from '@colonnade/estate-store';
-import { findField, listMarkers, parsePath, valueToOutline } from '@colonnade/value/outline';
+import { findField, formatFieldPath, listMarkers, parsePath, valueToOutline } from '@colonnade/value/outline';
+import { toReadableOutline } from '../secrets/readable.ts';
 import { listSealedIds } from '../secrets/sealed-ids.ts';
 import {
   type ExposureFinding,
@@ -73,7 +74,11 @@ function traceVersions(
   offers: ProposedSecretAuthorship,
 ): { fields: Map<string, Reasons>; wholeReasons: Reasons } {
   const byVersion = Map.groupBy(reveals, (reveal) => findRevealedVersion(versions, reveal));
-  const revealedIds = new Set(reveals.flatMap(({ fields }) => fields ?? []));
+  const listRevealedIds = (reason: AuditedReveal['why']) =>
+    new Set(reveals.flatMap(({ fields, why }) => (why === reason ? (fields ?? []) : [])));
+  const revealedIds = listRevealedIds(undefined);
+  const shownIds = listRevealedIds('was-plain');
+  const getEarlierReasons = createEarlierReasonFinder(versions);
   const fields = new Map<string, Reasons>();
   const reasonsByCiphertext = new Map<unknown, Reasons>();
   let wholeReasons: Reasons = new Set();
@@ -109,19 +114,24 @@ function traceVersions(
     // There is no way to tell which fields the purged versions had.
     const wasRevealed =
       before?.purged === true && [...reasonsByCiphertext.values()].some((reasons) => reasons.has('revealed'));
-    for (const { ids, isGenerated } of listPillarSecrets(version)) {
+    for (const { field, ids, isGenerated } of listPillarSecrets(version)) {
       for (const id of ids) {
         const reasons =
           fields.get(id) ??
           new Set(
             isGenerated
               ? []
-              : [...getAuthorReasons(id), ...getInheritedReasons(before, wholeReasons, authorReasons)],
+              : [
+                  ...getAuthorReasons(id),
+                  ...getInheritedReasons(before, wholeReasons, authorReasons),
+                  ...getEarlierReasons(i, field),
+                ],
           );
         fields.set(id, reasons);
         for (const reason of revealReasons) reasons.add(reason);
         if (offers.get(id)?.isOwn) reasons.add('wrote');
         if (wasRevealed || revealedIds.has(id)) reasons.add('revealed');
+        if (shownIds.has(id)) reasons.add('was-plain');
       }
     }
   }
@@ -198,4 +208,34 @@ function getInheritedReasons(
   if (before === undefined || !isWholeSecret(before)) return [];
   // The author had to reveal the whole secret to split it.
   return [...wholeReasons, ...(authorReasons.length > 0 ? (['revealed'] as const) : [])];
+}
+
+/**
+ * Returns a function that says why a field that becomes secret in a version may have been plain before the previous
+ * one. A write compares new secrets only with the previous version, and purges the history if it finds one there.
+ */
+function createEarlierReasonFinder(versions: readonly PillarVersion[]) {
+  const textsByVersion = new Map<PillarVersion, Map<string, string>>();
+  const readTexts = (version: PillarVersion) =>
+    textsByVersion.getOrInsertComputed(version, () => {
+      const scalars = listReadableScalars(toReadableOutline(version));
+      return new Map(scalars.map(({ exactSteps, text }) => [formatFieldPath(exactSteps), text]));
+    });
+  const fieldsByVersion = new Map<PillarVersion, Set<string>>();
+  const readSecretFields = (version: PillarVersion) =>
+    fieldsByVersion.getOrInsertComputed(
+      version,
+      () => new Set(listPillarSecrets(version).map(({ field }) => field)),
+    );
+  return (index: number, field: string): ExposureReason[] => {
+    const before = versions[index - 1];
+    if (before === undefined || before.purged || isWholeSecret(before)) return [];
+    if (readSecretFields(before).has(field)) return [];
+    const earlier = versions.slice(0, index);
+    // A lookup secret's values can be encrypted without a purge.
+    const compared = new Set(getLookupName(before.name) === undefined ? readTexts(before).values() : []);
+    const texts = earlier.flatMap((version) => readTexts(version).get(field) || []);
+    if (texts.some((text) => !compared.has(text))) return ['was-plain'];
+    return earlier.some(({ purged }) => purged) ? ['purged'] : [];
+  };
 }

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { ColonnadeError, joinOutline, startCall } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import { createPillar, writeTick } from '@colonnade/test-support/estate-store/harness';
 import { tempDir } from '@colonnade/test-support/temp';
 import { createMovedFieldFinder } from './moved-fields.ts';
 import { findRevealedSecrets } from './proposal-exposure.ts';
@@ -53,4 +54,20 @@ test('a field that moves to another pillar stays listed, whatever becomes of its
   const deps = { store, findMoved: createMovedFieldFinder(store) };
   const revealed = await findRevealedSecrets(deps, 'purged', new Set(['eve']), [reveal as never]);
   assert.deepEqual(formatFindings(revealed), ['target:e revealed']);
+});
+
+test('a secret that takes the place of a deleted plain value is listed', async () => {
+  await using dir = await tempDir('exposure');
+  await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') });
+  for (const name of ['fields', 'whole']) {
+    await writeTick(store, createPillar(`old-${name}`, { name, value: { a: 'text' } }));
+    await writeTick(store, { kind: 'pillar.delete', pid: `old-${name}`, expectTick: undefined });
+  }
+  const whole = { value: { $enc: { kid: 'k', ct_b64: 'x' } }, isSecret: true };
+  await writeTick(store, createPillar('fields', buildContent('ab')), createPillar('whole', whole));
+  await writeTick(store, createPillar('other', whole));
+
+  const bus = { request: () => Promise.reject(new ColonnadeError('conflict', 'there is no log')) };
+  const { findings } = await findUserExposure({ store, bus, call: startCall(600_000) }, 'eve', undefined);
+  assert.deepEqual(formatFindings(findings), ['fields:a was-plain', 'whole: was-plain']);
 });

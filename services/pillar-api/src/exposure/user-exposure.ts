@@ -8,6 +8,12 @@ import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 import { describeLeftBehind, LEFT_BEHIND_FILTER, type LeftBehindStore } from './left-behind.ts';
 import { createMovedFieldFinder, type MovedFieldFinder } from './moved-fields.ts';
 import {
+  findShownSecrets,
+  listDeletedShowings,
+  type PlainShowings,
+  readProposalShowings,
+} from './plain-elsewhere.ts';
+import {
   findKnownSecretsInProposal,
   findRevealedSecrets,
   findUnsealedInProposal,
@@ -31,7 +37,10 @@ import {
 type Deps = {
   store: ProposalStore &
     LeftBehindStore &
-    Pick<EstateStore, 'listPillars' | 'listDeleted' | 'listOutlines' | 'listTokens' | 'filterEverOutlined'>;
+    Pick<
+      EstateStore,
+      'listPillars' | 'listDeleted' | 'listOutlines' | 'listTokens' | 'filterEverOutlined' | 'pickPillars'
+    >;
   bus: Pick<Bus, 'request'>;
   call: CallContext;
 };
@@ -45,6 +54,7 @@ type Search = Deps & {
   /** The user's own names, and those on the tokens that they created. */
   names: Set<string>;
   offers?: ProposedSecretAuthorship;
+  showings?: PlainShowings;
   findMoved: MovedFieldFinder;
   position: UserExposureCursor;
   results: Omit<ExposureResults, 'next'>;
@@ -192,7 +202,7 @@ async function readHistories(search: Search): Promise<string | undefined> {
     position.isKnown ||= [pillar, ...versions].some(
       (version) => names.has(version.updatedBy) || names.has(version.createdBy),
     );
-    await tracePillar(search, versions);
+    await traceHistory(search, versions);
     if (pillar.isSecret && versions[0]?.op !== 'create')
       results.limits.push('Retention has removed versions of some secrets, so their authors are unknown.');
   }
@@ -203,8 +213,30 @@ async function readDeleted(search: Search): Promise<string | undefined> {
   const { store, position } = search;
   const { rows, next } = await store.listDeleted({}, { after: position.after, limit: STEP_SIZE });
   const pids = await store.filterEverOutlined(rows.filter(couldHaveLostFields).map(({ pid }) => pid));
-  for (const pid of pids.toSorted()) await tracePillar(search, await store.listVersions(pid));
+  for (const pid of pids.toSorted()) await traceHistory(search, await store.listVersions(pid));
+  await traceSuccessors(search, rows.filter(couldHaveLostFields));
   return next;
+}
+
+/** Adds the secrets that have taken the place of these deleted pillars' plain values. */
+async function traceSuccessors(search: Search, deleted: readonly PillarVersion[]): Promise<void> {
+  if (deleted.length === 0) return;
+  const { store } = search;
+  const pillarenv = [...new Set(deleted.map((pillar) => pillar.pillarenv))];
+  const name = [...new Set(deleted.map((pillar) => pillar.name))];
+  for (const secret of await store.pickPillars({ pillarenv, name, isSecret: true }))
+    for (const old of deleted) {
+      if (old.pillarenv !== secret.pillarenv || old.name !== secret.name) continue;
+      const showings = listDeletedShowings(await store.listVersions(old.pid));
+      const versions = await store.listVersions(secret.pid);
+      await tracePillar(search, versions, findShownSecrets(versions, showings));
+    }
+}
+
+/** Like `tracePillar`, and includes what proposals have shown in the pillar's place. */
+async function traceHistory(search: Search, versions: readonly PillarVersion[]): Promise<void> {
+  search.showings ??= await readProposalShowings(search.store);
+  await tracePillar(search, versions, findShownSecrets(versions, search.showings));
 }
 
 /** Only the pillars that a repository's files describe can lose a field to another pillar. */
