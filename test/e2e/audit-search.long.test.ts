@@ -68,6 +68,20 @@ async function search(...filter: string[]): Promise<string[]> {
   return listed.map(({ user, status, name }) => `${user} ${status} ${name}`);
 }
 
+test('the verbs replace and seal find only the edits that did that to a secret field', async () => {
+  const { pid } = await post('/pillars', { tgt_type: 'root', name: 'fields', value: { key: 'first' } });
+  for (const [sub, outline] of Object.entries({
+    sealer: { key: { '!secret': 'first' } },
+    replacer: { key: { '!secret': 'second' } },
+    remover: { port: 'none' },
+  })) {
+    const api = connect((await post('/tokens', { sub, roles: ['editor'] })).token);
+    await api.send('PUT', `/pillars/${pid}/outline`, fromPlain({ outline }), { 'if-match': '*' });
+  }
+  assert.deepEqual(await search('--name', 'fields', '--verb', 'replace'), ['replacer 200 fields']);
+  assert.deepEqual(await search('--name', 'fields', '--verb', 'seal'), ['sealer 200 fields']);
+});
+
 test('a search follows a secret across a rename, by either name', async () => {
   const { pid } = await post('/pillars', { tgt_type: 'root', name: 'db_pw', value: 'a', is_secret: true });
   await post(`/pillars/${pid}/reveal`);

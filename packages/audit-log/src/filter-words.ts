@@ -1,10 +1,39 @@
 // The CLI and the console describe records in everyday words, so a filter accepts those as well as the stored ones.
+import { SECRET_EDIT_ANNOTATION } from '@colonnade/contracts';
 import { AUDIT_NOUNS, listActionWordings } from '@colonnade/contracts/audit-sentences';
 import type { ParsedEvent } from './parse-message.ts';
 import { getEventNotes, getEventOutcome, summarizeEvent } from './summarize.ts';
 
 /** Programs search for these stored verbs, so they match no record that is merely described with them. */
 const EXACT_VERBS = /^(?:create|update|patch|delete|deletecollection|get|list|watch|gap)$/u;
+
+/** The requests behind the CLI's verbs, where a record has other words. Each pattern matches `verb resource`. */
+const COMMAND_REQUESTS = new Map(
+  Object.entries({
+    add: /^update minions$/u,
+    defaults: /^update \S+\/defaults$/u,
+    edit: /^(?:update|patch) /u,
+    enrol: /^create \w+\/enrolments$/u,
+    enroll: /^create \w+\/enrolments$/u,
+    login: /^create sign-in$/u,
+    logout: /^delete sign-in$/u,
+    preview: /^get collections\/rule$/u,
+    reload: /^create \S*import$/u,
+    remove: /^update minions$/u,
+    rename: /^create minions\/move$/u,
+    replace: /^update pillars\/outline$/u,
+    'rotate-secret': /^update services\/webhook-secret$/u,
+    run: /^create (?:generations|history\/retention)$/u,
+    seal: /^update pillars\/outline$/u,
+    set: /^(?:update |patch |create pillars$)/u,
+    trust: /^(?:update (?:protections|repositories)|create services\/trusts)$/u,
+    undo: /^(?:create pillars\/(?:restore|rename|move)|delete pillars)$/u,
+    unenrol: /^delete services\/enrolments$/u,
+    unseal: /^update pillars\/outline$/u,
+    untrust: /^update repositories$/u,
+  }),
+);
+const SECRET_EDITS: ReadonlySet<string> = new Set(['replace', 'seal', 'unseal']);
 
 /** Lists the stored verbs that a word may stand for, such as `update` for `Updated`. */
 export function expandVerb(text: string): string[] {
@@ -23,6 +52,16 @@ export function isDescribedAs(event: ParsedEvent, text: string): boolean {
   const record = { ...summarizeEvent(event), notes: getEventNotes(event), ...getEventOutcome(event) };
   const start = `${text.toLowerCase()} `;
   return listActionWordings(record).some((wording) => `${wording.toLowerCase()} `.startsWith(start));
+}
+
+/** Whether a command with this verb may have sent the request. If the record can't tell, it matches. */
+export function isSentByCommand(event: ParsedEvent, text: string): boolean {
+  const word = expandVerb(text).find((candidate) => COMMAND_REQUESTS.has(candidate));
+  if (word === undefined) return false;
+  const { verb, resource } = summarizeEvent(event);
+  if (!COMMAND_REQUESTS.get(word)?.test(`${verb} ${resource}`)) return false;
+  const edits = (event.annotations as Record<string, unknown> | undefined)?.[SECRET_EDIT_ANNOTATION];
+  return !SECRET_EDITS.has(word) || typeof edits !== 'string' || edits.split(' ').includes(word);
 }
 
 /** Lists the stored resources and subresources that a noun may stand for, such as `enrolments` for `Enrollment`. */

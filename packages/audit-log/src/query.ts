@@ -14,7 +14,7 @@ import {
   TOKEN_ID_ANNOTATION,
 } from '@colonnade/contracts';
 import type { PillarAliases } from './aliases.ts';
-import { expandResource, expandVerb, isDescribedAs, isExactVerb } from './filter-words.ts';
+import { expandResource, expandVerb, isDescribedAs, isExactVerb, isSentByCommand } from './filter-words.ts';
 import { buildNeedles, getSegmentNeedle, getStringNeedle, listItemNeedles, type Needles } from './needles.ts';
 import type { ParsedEvent } from './parse-message.ts';
 import { getCreatedId, listEventSecrets } from './summarize.ts';
@@ -78,7 +78,8 @@ export function createEventMatcher(
   const hasVerb = (event: ParsedEvent, object: Fields, text: string) =>
     verbs.includes(event.verb) ||
     // An action such as `approve` is a subresource.
-    (!isExact && (verbs.includes(object.subresource) || isDescribedAs(event, text)));
+    (!isExact &&
+      (verbs.includes(object.subresource) || isDescribedAs(event, text) || isSentByCommand(event, text)));
   return (event) => {
     const object = (event.objectRef ?? {}) as Fields;
     const annotations = (event.annotations ?? {}) as Fields;

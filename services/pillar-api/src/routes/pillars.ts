@@ -48,6 +48,7 @@ import { type ChangeDraft, createRecordHandlers } from '../http/record-handlers.
 import { type HandlerInput, implement, type Route, startEarly } from '../http/route.ts';
 import { assertSecretsStaySecret } from '../pipeline/checks/secrecy.ts';
 import { toLookupSecretContent } from '../secrets/lookup-secret.ts';
+import { annotateSecretEdit } from '../secrets/outlines/audit-edit.ts';
 import { findSecretFieldType, revealField } from '../secrets/outlines/reveal.ts';
 import { prepareOutline } from '../secrets/outlines/write.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
@@ -111,6 +112,7 @@ export function pillarRoutes({ estate, kms, idempotency }: RouteDeps): readonly 
         const content = toLookupSecretContent(pillar.name, pillar, input.body) ?? input.body;
         assertSecretsStaySecret(pillar, content.outline);
         const { value, isSecret, purgesHistory } = await prepareOutline(kms, input, pillar, pillar, content);
+        annotateSecretEdit(pillar, { value, isSecret }, purgesHistory);
         // The history is purged only for a caller who marked the secrets, and so could be warned.
         return withValue(pillar, value, isSecret, purgesHistory && content.outline === input.body.outline);
       }),
