@@ -46,8 +46,12 @@ const SEE_STATUS = 'check the services with "colonnade status", then try again';
 const SEE_HEALTH =
   'ask an admin to check "colonnade health"; if you have an API token, use "colonnade login --token"';
 const SEE_DOCTOR = 'to find the cause, run "colonnade doctor" in the folder with colonnade.yaml';
-/** An ingress or a load balancer answers with one of these if it has no pillar-api to ask. */
-const GATEWAY_STATUSES: readonly number[] = [502, 503, 504];
+/** What a status means if it comes from a proxy, an ingress or a load balancer. */
+const GATEWAY_PROBLEMS: Readonly<Record<number, string>> = {
+  502: 'a proxy could not reach pillar-api: check that pillar-api is running, and that the proxy has its address',
+  503: 'no pillar-api is ready, as when MongoDB or NATS is down',
+  504: 'a proxy gave up waiting for pillar-api: check whether any change was made before you try again',
+};
 const SEE_ENVS =
   'leave out --pillarenv, or name only the minion’s collections, its live tasks and the environments of its master; "colonnade task get ID" shows whether a task is live, and its pillars';
 const PROPOSE = 'propose the change instead, with --propose and --reason';
@@ -123,9 +127,8 @@ const ADVICE_BY_CODE: Readonly<Record<ErrorCode, Advice>> = {
     context.isFromApi || error instanceof Refusal ? undefined : suggestHelp(context),
   internal(error, { isFromApi }) {
     if (isFromApi) return SEE_LOG;
-    return error instanceof RefusedRequest && GATEWAY_STATUSES.includes(error.status)
-      ? `no pillar-api is ready or answers in time, as when MongoDB or NATS is down; ${SEE_DOCTOR}`
-      : undefined;
+    const problem = error instanceof RefusedRequest ? GATEWAY_PROBLEMS[error.status] : undefined;
+    return problem && `${problem}; ${SEE_DOCTOR}`;
   },
 };
 

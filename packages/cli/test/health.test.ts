@@ -71,9 +71,10 @@ test('piped health has every row alongside the summaries, and says which checks 
 
 test('health points to doctor when an ingress or a proxy answers for pillar-api, or nothing does', async () => {
   let body = '<html>503 Service Temporarily Unavailable</html>';
+  let status = 503;
   await using proxy = createServer((_, response) => {
     const type = body.startsWith('<') ? 'text/html' : 'application/problem+json';
-    response.writeHead(503, { 'content-type': type, connection: 'close' }).end(body);
+    response.writeHead(status, { 'content-type': type, connection: 'close' }).end(body);
   });
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
   const env = {
@@ -86,6 +87,14 @@ test('health points to doctor when an ingress or a proxy answers for pillar-api,
     assert.match(stderr, advice);
   };
   await assertAdvice(1, /status 503\n {2}to do: no pillar-api is ready.*MongoDB.*"colonnade doctor"/u);
+  status = 502;
+  await assertAdvice(1, /status 502\n {2}to do: a proxy could not reach pillar-api(?!.*MongoDB).*doctor/u);
+  status = 504;
+  await assertAdvice(
+    1,
+    /status 504\n {2}to do: a proxy gave up waiting for pillar-api(?!.*MongoDB).*doctor/u,
+  );
+  status = 503;
   body = JSON.stringify({ code: 'unavailable', detail: 'no pillar-api is ready', status: 503 });
   await assertAdvice(6, /to do: .*"colonnade doctor"/u);
   proxy.on('connection', (socket) => socket.destroy());

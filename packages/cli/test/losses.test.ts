@@ -131,6 +131,61 @@ test('minion add and minion remove leave the other collections as they are', asy
   assert.deepEqual(unknown.changes, []);
 });
 
+test('minion remove says when a rule holds the membership', async () => {
+  const ruled = { ...minion, rule_collections: ['shop', 'debian'] };
+  const run = (line: string) =>
+    runWithStub(`minion remove salt ${line} --yes`.split(' '), {
+      [`GET ${MINION}`]: { etag, body: ruled },
+      [`PUT ${MINION}`]: { body: ruled },
+      'GET /minions?master=salt&limit=500': { body: { items: [{ ...ruled, etag }], next_cursor: null } },
+      ...Object.fromEntries(['debian', 'linux'].map((id) => [`GET /collections/${id}`, { body: { id } }])),
+    });
+  assert.match(
+    String((await run('web-1 --collection debian')).error),
+    /the rule of debian keeps web-1 in it/u,
+  );
+  assert.match((await run('web-1 --collection shop')).notes, /the rule of shop keeps web-1 in it/u);
+  assert.match((await run('* --collection debian')).notes, /the rule of debian keeps web-1 in it/u);
+  for (const id of ['web-1', '*']) {
+    const { code, notes } = await run(`${id} --collection linux`);
+    assert.equal(code, 0);
+    assert.doesNotMatch(notes, /rule/u);
+  }
+});
+
+test('a reload accepts a repository whose last technique was deleted, but no other empty one', {
+  skip,
+}, async () => {
+  await using dir = await tempDir('techniques');
+  const commit = () => {
+    const git = (...args: string[]) => execFileSync('git', args, { cwd: dir.path });
+    git('init', '--quiet');
+    git('add', '--all');
+    git(
+      '-c',
+      'user.name=ann',
+      '-c',
+      'user.email=ann@example.com',
+      'commit',
+      '--allow-empty',
+      '-qm',
+      'Change',
+    );
+  };
+  const reload = () =>
+    runWithStub(['technique', 'reload', '--repository', dir.path], {
+      'POST /pillars/search': { body: { items: [], next_cursor: null } },
+    });
+  commit();
+  assert.match(String((await reload()).error), /has no techniques.*check --repository/u);
+  await mkdir(path.join(dir.path, 'techniques/c/motd/1'), { recursive: true });
+  await writeFile(path.join(dir.path, 'techniques/c/motd/1/technique.yaml'), 'instances: one');
+  commit();
+  await rm(path.join(dir.path, 'techniques'), { recursive: true });
+  commit();
+  assert.partialDeepStrictEqual(await reload(), { error: undefined, code: 0 });
+});
+
 test('omits the old value when a list was empty', async () => {
   const responses = { [`PUT ${MINION}`]: { body: minion } };
   const { notes } = await runWithStub('minion set salt web-1 --collection web'.split(' '), responses, '');

@@ -30,10 +30,12 @@ const TEXT_OPTIONS = [
   'sentinel.username',
   'pillarenv',
   'report_name',
-  'api_url',
   'identity_file',
   'enrol_token_file',
 ];
+
+/** The hosts that infra/salt/colonnade_salt/lib/api.py calls without TLS. */
+const LOCAL_HOSTS = ['127.0.0.1', '[::1]', 'localhost'];
 
 type Rule = { expected: string; accepts(value: unknown): boolean };
 
@@ -52,6 +54,14 @@ const integer = (min: number, max: number): Rule => ({
 /** The same options and limits as in infra/salt/colonnade_salt/lib/options.py. */
 const RULES = new Map<string, Rule>([
   ...[...CARRIED_FILES.keys(), ...TEXT_OPTIONS].map((name) => [name, TEXT] as const),
+  [
+    'api_url',
+    {
+      expected: 'a URL, such as https://colonnade.example:8443',
+      accepts: (value) =>
+        typeof value === 'string' && /^https?:\/\/[^/]/iu.test(value) && URL.canParse(value),
+    },
+  ],
   ['port', integer(1, 65_535)],
   ['budget_ms', integer(200, 10_000)],
   ['max_queue', integer(1, 1_000_000)],
@@ -120,6 +130,11 @@ export async function readOptionsFile(file: string): Promise<ModuleSettings> {
     throw usageErrorWithoutHelp(`${file}: tls.key needs tls.cert`);
   if (isMapping(sentinel) && !('hosts' in sentinel && 'service' in sentinel))
     throw usageErrorWithoutHelp(`${file}: sentinel needs both hosts and service`);
+  const api = URL.parse(String(options.api_url));
+  if (api?.protocol === 'http:' && !LOCAL_HOSTS.includes(api.hostname) && options.api_insecure_http !== true)
+    throw usageErrorWithoutHelp(
+      `${file}: api_url must be https to keep the token secret, unless you set api_insecure_http`,
+    );
   return { options, files };
 }
 

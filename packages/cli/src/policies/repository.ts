@@ -25,6 +25,11 @@ export async function readCommittedTechniques(repository: string): Promise<Repos
   return files;
 }
 
+/** Whether any commit so far has had files under techniques/. */
+export async function hasHadTechniques(repository: string): Promise<boolean> {
+  return (await runGit(toGitFolder(repository), ['rev-list', '-n1', 'HEAD', '--', 'techniques'])).length > 0;
+}
+
 /**
  * Reads the files under techniques/ from disk, skipping those that git ignores.
  * @throws ColonnadeError `misconfigured`

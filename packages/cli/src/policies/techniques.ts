@@ -15,7 +15,12 @@ import { omitUndefined } from '../terminal/option-values.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { type Columns, formatValue, showTable } from '../terminal/results.ts';
 import { asMapping } from './as-mapping.ts';
-import { listUncommitted, readCommittedTechniques, readWorkTreeTechniques } from './repository.ts';
+import {
+  hasHadTechniques,
+  listUncommitted,
+  readCommittedTechniques,
+  readWorkTreeTechniques,
+} from './repository.ts';
 
 export const REPOSITORY_OPTION = {
   repository: {
@@ -62,7 +67,8 @@ export const TECHNIQUE_COMMANDS = [
       for (const file of await listUncommitted(repository))
         session.out.note(`skipped because it is not committed: ${file}`);
       const loaded = await fetchLoadedTechniques(api);
-      const entries = loaded.length > 0 ? readTechniqueLibrary(files) : requireLibrary(repository, files);
+      const mayBeEmpty = loaded.length > 0 || (await hasHadTechniques(repository));
+      const entries = mayBeEmpty ? readTechniqueLibrary(files) : requireLibrary(repository, files);
       await addApiErrors(api, entries.filter(isValid));
       const rows = entries.map((entry) => ({ ...entry, change: describeChange(entry, loaded) }));
       const removedEntries = loaded.filter(({ id }) => !entries.some((entry) => entry.id === id));

@@ -3,6 +3,7 @@ import {
   BROKEN_REFERENCES_WARNING,
   ColonnadeError,
   formatQuantity,
+  formatShortList,
   LIMITS,
   matchesGlob,
   pluralize,
@@ -40,6 +41,7 @@ const BULK_HELP =
   'If any ID or glob matches no minion, nothing changes. Minions are updated one at a time, so if the command fails partway, run it again.';
 /** With more patterns, listing every minion takes fewer requests. */
 const MAX_SEARCHES = 20;
+const MAX_NAMED_MINIONS = 3;
 
 type MembershipInput = {
   args: ParsedArguments<typeof ARGS>;
@@ -52,6 +54,7 @@ type Target = {
   id: string;
   etag?: string | undefined;
   collections: string[];
+  rule_collections?: string[] | undefined;
   warnings?: string[] | undefined;
 };
 type MembershipChange = Pick<Target, 'master' | 'id' | 'etag'> & { before: string[]; after: string[] };
@@ -109,18 +112,37 @@ function changeMemberships(session: Session, input: MembershipInput, action: Act
     session,
     'PUT /masters/:master/minions/:id',
     { params },
-    async ({ collections: before }) => {
-      const unjoinedCollection = options.collection.find((collection) => !before.includes(collection));
-      if (action === 'remove' && unjoinedCollection !== undefined)
-        throw new ColonnadeError(
-          'not_found',
-          `${id} was never added to ${unjoinedCollection}; it was added to: ${formatValue(before)}`,
-        );
+    async ({ collections: before, rule_collections }) => {
+      if (action === 'remove') {
+        const minions = [{ id, rule_collections }];
+        const unjoined = options.collection.find((collection) => !before.includes(collection));
+        if (unjoined !== undefined)
+          throw new ColonnadeError(
+            'not_found',
+            describeHoldingRules(minions, [unjoined])[0] ??
+              `${id} was never added to ${unjoined}; it was added to: ${formatValue(before)}`,
+          );
+        for (const text of describeHoldingRules(minions, options.collection))
+          session.out.note(`warning: ${text}`);
+      }
       const collections = applyAction(action, before, options.collection);
       await confirmLoss(session, describeListChange([id, 'collections'], before, collections), options.yes);
       return { collections };
     },
   );
+}
+
+/** Names the memberships that a removal can't end, because they come from rules. */
+function describeHoldingRules(
+  minions: readonly Pick<Target, 'id' | 'rule_collections'>[],
+  collections: readonly string[],
+): string[] {
+  return collections.flatMap((collection) => {
+    const ids = minions.filter((minion) => minion.rule_collections?.includes(collection)).map(({ id }) => id);
+    return ids.length === 0
+      ? []
+      : `the rule of ${collection} keeps ${formatShortList(ids, MAX_NAMED_MINIONS)} in it; change the rule with "colonnade collection rule set ${collection}"`;
+  });
 }
 
 async function changeMany(
@@ -151,6 +173,8 @@ async function changeMany(
   );
   if (!json)
     await showTableIfAny(session, changes, { MASTER: 'master', ID: 'id', BEFORE: 'before', AFTER: 'after' });
+  if (action === 'remove')
+    for (const text of describeHoldingRules(minions, collection)) out.note(`warning: ${text}`);
   const count = `${changes.length} of ${formatQuantity(minions.length, 'minion')}`;
   if (model) await confirmSecrets(session, changes, dryRun || yes || !model.hasStops);
   if (!dryRun && changes.length > 0) {
