@@ -20,6 +20,8 @@ export const zStreamsMark = z.object({
   keyring_created_ms: int().optional(),
   /** The newest key that the store has seen, by which crypto-kms recognizes an outdated keyring. */
   key: zKeyIdentity.optional(),
+  /** Those that the store has seen. An outdated keyring must not carry them out. */
+  undone_destructions_ms: z.array(int()).optional(),
 });
 export type StreamsMark = z.infer<typeof zStreamsMark>;
 
@@ -31,6 +33,8 @@ const zKeyringIdentity = z.object({
   created_ms: int().optional(),
   /** The versions of the pillars key, oldest first. One that may no longer decrypt has no fingerprint. */
   keys: z.array(zKeyIdentity),
+  /** Identifies each destruction of such a version that was undone, by the time at which it was ordered. */
+  undone_destructions_ms: z.array(int()).optional(),
 });
 export type KeyringIdentity = z.infer<typeof zKeyringIdentity>;
 

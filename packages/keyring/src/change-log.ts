@@ -29,12 +29,15 @@ type KeyDestruction = { destroyedAtMs: number; eraseAfterMs: number; isErased: b
 export type KeyVersionRestrictions = {
   minVersion: number;
   destructions: ReadonlyMap<number, KeyDestruction>;
+  /** The `destroyedAtMs` of each destruction that was undone. */
+  undoneDestructionsMs: readonly number[];
 };
 
 /** Replays the decisions in order to get the current rules. */
 function replayChanges(changes: readonly KeyChange[]): KeyVersionRestrictions {
   let minVersion = 1;
   const destructions = new Map<number, KeyDestruction>();
+  const undoneDestructionsMs: number[] = [];
   for (const { op, version, at_ms, erase_after_ms } of changes) {
     const destruction = destructions.get(version);
     if (op === 'min-version') minVersion = version;
@@ -44,10 +47,13 @@ function replayChanges(changes: readonly KeyChange[]): KeyVersionRestrictions {
         eraseAfterMs: erase_after_ms ?? at_ms,
         isErased: false,
       });
-    else if (op === 'undestroy') destructions.delete(version);
-    else if (destruction !== undefined) destructions.set(version, { ...destruction, isErased: true });
+    else if (destruction === undefined) continue;
+    else if (op === 'undestroy') {
+      destructions.delete(version);
+      undoneDestructionsMs.push(destruction.destroyedAtMs);
+    } else destructions.set(version, { ...destruction, isErased: true });
   }
-  return { minVersion, destructions };
+  return { minVersion, destructions, undoneDestructionsMs };
 }
 
 /** The state of a version at the time of a decision about it. */
@@ -85,8 +91,7 @@ export function assertSafeKeyVersionChange(
           : `version ${version} is ${status.state}`,
       );
     case 'undestroy':
-      if (destruction !== undefined && !destruction.isErased && status.nowMs < destruction.eraseAfterMs)
-        return;
+      if (destruction !== undefined && !destruction.isErased) return;
       throw new ColonnadeError(
         'conflict',
         `version ${version} ${destruction === undefined ? 'is not destroyed' : 'is gone'}`,

@@ -64,11 +64,17 @@ export type Keyring = KekProvider & {
    * @throws like `setMinVersion`
    */
   undestroy(version: number): Promise<KeyVersion>;
+  /** Identifies each destruction that was undone, by the time at which it was ordered. */
+  undoneDestructionsMs(): readonly number[];
   /**
    * Erases and returns the versions that are due, including any whose erasure was interrupted by a crash.
    * @param record wraps each erasure
+   * @param isUndone whether a newer copy of this keyring has undone a destruction, in which case the version is kept
    */
-  eraseDue(record?: RecordErasure): Promise<readonly KeyVersion[]>;
+  eraseDue(
+    record?: RecordErasure,
+    isUndone?: (destroyedAtMs: number) => Promise<boolean>,
+  ): Promise<readonly KeyVersion[]>;
   /** Loads other replicas' versions and decisions, and returns whether anything changed. */
   refresh(): Promise<boolean>;
 };
@@ -210,11 +216,13 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
       void (await applyDecision({ op: 'min-version', version, erase_after_ms: null })),
     destroy: (version, undoMs) => applyDecision({ op: 'destroy', version, erase_after_ms: nowMs() + undoMs }),
     undestroy: (version) => applyDecision({ op: 'undestroy', version, erase_after_ms: null }),
-    async eraseDue(record = (_, erase) => erase()) {
+    undoneDestructionsMs: () => log.rules().undoneDestructionsMs,
+    async eraseDue(record = (_, erase) => erase(), isUndone) {
       const erased: KeyVersion[] = [];
       for (const { version, sealed } of files()) {
         const destruction = log.rules().destructions.get(version);
         if (destruction === undefined || sealed === null || nowMs() < destruction.eraseAfterMs) continue;
+        if (!destruction.isErased && (await isUndone?.(destruction.destroyedAtMs))) continue;
         const erase = async () => {
           if (!destruction.isErased) await applyDecision({ op: 'erase', version, erase_after_ms: null });
           await versionFiles.erase(version, destruction.destroyedAtMs);

@@ -105,7 +105,9 @@ test('a destroyed version can be restored until it is erased', async () => {
   await ring.setMinVersion(2);
   await ring.destroy(1, UNDO_MS);
   clock.ms += UNDO_MS;
-  await assertRefused(ring.undestroy(1), 'conflict', /is gone/u);
+  await ring.undestroy(1);
+  assert.deepEqual(await ring.eraseDue(), [], 'an overdue erasure can be stopped too');
+  await ring.destroy(1, 0);
   const replica = await fixture.open();
   assert.deepEqual(
     (await ring.eraseDue()).map(({ kid }) => kid),

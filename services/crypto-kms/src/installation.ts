@@ -75,6 +75,7 @@ export async function openInstallation({ shared, mac, keys, keyring, fixedKid }:
   let lastMet: string | undefined;
   /** Remembered, so that a folder that goes missing later is not marked again. */
   let hasStore = false;
+  const awaitsMark = async () => hasStore || (await shared.has(FILE));
 
   async function requireKeyring(expectation: string, endpoint: Endpoint): Promise<void> {
     const expected = decode(zExpectedKeyring, Buffer.from(expectation, 'base64url'));
@@ -107,6 +108,7 @@ export async function openInstallation({ shared, mac, keys, keyring, fixedKid }:
         ...describe(listKids()),
         has_store: hasStore,
         created_ms: keyring?.versions()[0]?.created_at_ms,
+        undone_destructions_ms: keyring && [...keyring.undoneDestructionsMs()],
       };
     }),
   ];
@@ -117,11 +119,15 @@ export async function openInstallation({ shared, mac, keys, keyring, fixedKid }:
      * so a keyring that has had a store waits for that mark.
      */
     async isForeign(bus: Pick<Bus, 'readStream'>): Promise<boolean> {
-      // Unlike `readInstallationMark`, this needs no permission that crypto-kms doesn't already have.
-      const range = { from: { afterSeq: 0 }, limit: 100, subject: STREAMS_MARK_SUBJECT };
-      const mark = (await bus.readStream(TASK_STATES_STREAM, range).catch(() => [])).at(-1);
-      if (mark === undefined) return hasStore || (await shared.has(FILE));
-      return describeKeyringMismatch(decode(zStreamsMark, mark.payload), describe(listKids())) !== undefined;
+      const mark = await readMark(bus);
+      if (mark === undefined) return await awaitsMark();
+      return describeKeyringMismatch(mark, describe(listKids())) !== undefined;
+    },
+    /** Whether a destruction may have been undone. An outdated keyring has the same keys, so `isForeign` can't tell. */
+    async isDestructionUndone(bus: Pick<Bus, 'readStream'>, destroyedAtMs: number): Promise<boolean> {
+      const mark = await readMark(bus);
+      if (mark === undefined) return await awaitsMark();
+      return mark.undone_destructions_ms?.includes(destroyedAtMs) === true;
     },
     /** Makes a route refuse a caller that expects another keyring. */
     guard: (guarded: BusRoute): BusRoute => ({
@@ -132,6 +138,13 @@ export async function openInstallation({ shared, mac, keys, keyring, fixedKid }:
           : requireKeyring(call.expectedKeyring, guarded.endpoint).then(() => guarded.handle(message, call)),
     }),
   };
+}
+
+/** Unlike `readInstallationMark`, this needs no permission that crypto-kms doesn't already have. */
+async function readMark(bus: Pick<Bus, 'readStream'>) {
+  const range = { from: { afterSeq: 0 }, limit: 100, subject: STREAMS_MARK_SUBJECT };
+  const mark = (await bus.readStream(TASK_STATES_STREAM, range).catch(() => [])).at(-1);
+  return mark && decode(zStreamsMark, mark.payload);
 }
 
 function computeFingerprint(keys: KekProvider, kid: string): string | null {

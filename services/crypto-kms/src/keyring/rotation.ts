@@ -21,6 +21,8 @@ export type RotationOptions = {
   isPublic?: boolean;
   /** Whether the keyring may be outdated or another installation's, and so must be left as it is. */
   isForeign?: () => Promise<boolean>;
+  /** See `Keyring.eraseDue`. */
+  isDestructionUndone?: (destroyedAtMs: number) => Promise<boolean>;
   /** Audits each action. An action that can't be audited doesn't run. */
   record: KeyActionAuditor;
   onRotated: (version: KeyVersion) => void;
@@ -47,7 +49,12 @@ export async function maintainKey(options: RotationOptions): Promise<void> {
     onUsed(keyring.versions());
     const nowMs = options.dateGuard.trustedNowMs();
     const erased =
-      nowMs === undefined ? [] : await keyring.eraseDue((version, erase) => record('erase', version, erase));
+      nowMs === undefined
+        ? []
+        : await keyring.eraseDue(
+            (version, erase) => record('erase', version, erase),
+            options.isDestructionUndone,
+          );
     for (const version of erased) onErased(version);
     const ageMs = nowMs !== undefined && isMisdated(keyring.versions(), nowMs) ? Infinity : keyring.ageMs();
     if (maxAgeMs === undefined || ageMs === undefined) return;

@@ -81,6 +81,7 @@ export async function reconcileMarks(
     former_ids: [...(mark.formerIds ?? [])],
     keyring_created_ms: keyring.created_ms,
     key: mark.key,
+    undone_destructions_ms: mark.undoneDestructionsMs,
   };
   if (mismatch !== undefined) {
     await bus.putEntry(STREAMS_MARK_SUBJECT, encode(zStreamsMark, streams));
@@ -101,11 +102,15 @@ async function updateStreamsMark(
   found: StreamsMark | undefined,
   wanted: StreamsMark,
 ): Promise<void> {
-  const { key } = wanted;
+  const { key, undone_destructions_ms } = wanted;
   if (found === undefined)
     await bus.putEntry(STREAMS_MARK_SUBJECT, encode(zStreamsMark, wanted), { ifAbsent: true });
-  else if (found.key?.kid !== key?.kid || found.key?.fingerprint !== key?.fingerprint)
-    await bus.putEntry(STREAMS_MARK_SUBJECT, encode(zStreamsMark, { ...found, key }));
+  else if (
+    found.key?.kid !== key?.kid ||
+    found.key?.fingerprint !== key?.fingerprint ||
+    String(found.undone_destructions_ms) !== String(undone_destructions_ms)
+  )
+    await bus.putEntry(STREAMS_MARK_SUBJECT, encode(zStreamsMark, { ...found, key, undone_destructions_ms }));
 }
 
 /** Before anything has an ID, only the events of an earlier store show that a new one has taken its place. */
@@ -178,10 +183,16 @@ function isAccepted({ config }: InstallationDeps, { hasAgreed }: InstallationSta
 
 function buildMark(
   { store, streams }: Marks,
-  { installation, keys }: KeyringIdentity,
+  { installation, keys, undone_destructions_ms = [] }: KeyringIdentity,
   takesOver: boolean,
 ): StoreMark {
-  const mark = { ...store, installation, key: keys.at(-1) };
+  const undone = [...new Set([...(store.undoneDestructionsMs ?? []), ...undone_destructions_ms])];
+  const mark = {
+    ...store,
+    installation,
+    key: keys.at(-1),
+    ...(undone.length > 0 && { undoneDestructionsMs: undone }),
+  };
   if (!takesOver) return mark;
   const ids = [store.formerIds, store.installation, streams?.installation].flatMap((id) => id ?? []);
   return { ...mark, formerIds: [...new Set(ids)].filter((id) => id !== installation) };

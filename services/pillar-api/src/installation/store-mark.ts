@@ -9,6 +9,8 @@ import { findUndecryptable } from '../kms/kms-check.ts';
 export type StoreMark = InboxOwner &
   Pick<ExpectedKeyring, 'key'> & {
     isImported?: boolean;
+    /** See `KeyringIdentity`. The list only grows, because an outdated keyring reports fewer. */
+    undoneDestructionsMs?: number[];
     /** Whether unmarked streams had another store's events when this one was new. */
     hasPredecessor?: boolean;
     /** The code of the last `START_OVER`, until every secret is known to be readable. */
