@@ -14,7 +14,7 @@ export function forgetPosition(stateDir: string): Promise<void> {
 }
 
 /**
- * Calls `onMissed` if changes were acknowledged that this folder has not seen.
+ * Calls `onMissed` if changes that this folder has not seen were acknowledged, or have expired.
  * @returns a bus whose consumer records how far the folder has read
  */
 export async function watchMissedChanges(
@@ -36,9 +36,10 @@ export async function watchMissedChanges(
       await pause(RETRY_MS, signal);
       continue;
     }
-    if (state.ackedSeq > seenSeq) {
+    const goneSeq = Math.max(state.ackedSeq, state.stream.firstSeq - 1);
+    if (goneSeq > seenSeq) {
       onMissed();
-      await save(state.ackedSeq);
+      await save(goneSeq);
     }
     break;
   }
