@@ -413,7 +413,7 @@ type ExposedSecret = { name: string; field: string; why: string[]; command: stri
 const fetchExposure = async (query: string) =>
   (await send('GET', `/exposure?${query}`)).items as ExposedSecret[];
 
-test('a revealed field is exposed until a rotation drops it, and again after a restore', async () => {
+test('a revealed field is exposed until a rotation drops it, even after a restore', async () => {
   const admin = generate({ type: 'password', previous: true });
   const pillar = await createSharedPillar('leak', { admin, other: { '!secret': 'unseen' } }, []);
   const { token } = await send('POST', '/tokens', { sub: 'eve', roles: ['secret-reader'] });
@@ -428,7 +428,7 @@ test('a revealed field is exposed until a rotation drops it, and again after a r
   await send('POST', `${pillar}/rotate`, { field: 'admin', drop_previous: true });
   assert.deepEqual(await listExposed(), []);
   await send('POST', `${pillar}/restore`, { tick: Number(clock) });
-  assert.deepEqual(await listExposed(), [row]);
+  assert.deepEqual(await listExposed(), []);
 });
 
 test("exposure, explain and history know a minion's former collections, even after it is deleted", async () => {

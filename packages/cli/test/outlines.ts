@@ -223,6 +223,15 @@ export function testOutlines(cli: () => TestCli): void {
     assert.match(await run('pillar rotate turn --field own'), /in the background/u);
   });
 
+  test('an undo says that a dropped value does not come back', async () => {
+    await create('dropped', '{pw: !generate password}');
+    await run('pillar rotate dropped --drop-previous');
+    await assertRefused('pillar undo dropped', 2, /^(?!.*bring back).*add --yes/su);
+    const output = await run('pillar undo dropped --yes');
+    assert.match(output, /dropped:pw gets a new value/u);
+    assert.doesNotMatch(output, /brought back/u);
+  });
+
   test('a restore warns of an earlier whole secret', async () => {
     const createOutput = await run('pillar create whole --secret', { stdin: 'one' });
     await run('pillar replace whole', { stdin: 'two' });

@@ -1,6 +1,7 @@
 import type { OperationBody, OperationResponse } from '@colonnade/api-client';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
+import { listDroppedRecipes } from '@colonnade/value/outline';
 import { buildConditionalHeaders, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
@@ -134,9 +135,10 @@ async function findRevivedSecrets(
   const caveat = 'which may have been exposed or be overdue for rotation';
   const { outline } = version;
   if (outline === undefined) return diff.value_changed ? () => `the earlier secret, ${caveat}` : undefined;
-  const revivedMarkers = findSupersededSecretMarkers(
-    outline,
-    (await fetchVersion(diff.to.clock))?.outline ?? null,
+  const current = (await fetchVersion(diff.to.clock))?.outline ?? null;
+  const dropped = new Set(listDroppedRecipes(outline, current).map(({ marker }) => marker));
+  const revivedMarkers = findSupersededSecretMarkers(outline, current).filter(
+    ({ marker }) => !dropped.has(marker),
   );
   if (revivedMarkers.length === 0) return undefined;
   return (restored = outline) => {

@@ -1,5 +1,5 @@
 import { formatPillarName } from '@colonnade/api-client/lookups';
-import { listSealedFields } from '@colonnade/value/outline';
+import { listDroppedRecipes, listSealedFields } from '@colonnade/value/outline';
 import { useState } from 'preact/hooks';
 import { useLoad } from '../api/load.ts';
 import { type PillarVersionView, restorePillar, toVersionClockOrDeleted } from '../api/pillars.ts';
@@ -62,6 +62,9 @@ export function RestoreForm({
     showToast(`${name} was ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`, undo);
     onClose(true);
   };
+  const droppedFields = listDroppedRecipes(desired?.outline ?? null, current.outline ?? null).flatMap(
+    ({ marker }) => listSealedFields(marker),
+  );
   const title = to === 'deleted' ? `Remove ${name} from ${scope}` : `Put ${name} back for ${scope}`;
   return (
     <ConfirmForm title={title} action={action} onConfirm={isKnown ? save : undefined} onCancel={onClose}>
@@ -81,7 +84,10 @@ export function RestoreForm({
       {removal.consequences}
       {merging.data && <p>It is merged with the inherited value again, as it was before its deletion.</p>}
       {merging.error && <p class="alarm">Could not read how it was merged: {merging.error.message}.</p>}
-      {restoresOldSecrets(current, desired) && (
+      {droppedFields.length > 0 && (
+        <p>A value that a rotation dropped does not come back. Minions get a new one instead.</p>
+      )}
+      {restoresOldSecrets(current, desired, droppedFields) && (
         <p class="alarm">
           This restores an earlier secret, which may have been exposed or be overdue for rotation.
         </p>
@@ -90,7 +96,13 @@ export function RestoreForm({
   );
 }
 
-function restoresOldSecrets(current: PillarVersionView, desired: PillarVersionView | undefined): boolean {
-  const currentIds = new Set(listSealedFields(current.outline ?? null).map(({ id }) => id));
-  return listSealedFields(desired?.outline ?? null).some(({ id }) => !currentIds.has(id));
+function restoresOldSecrets(
+  current: PillarVersionView,
+  desired: PillarVersionView | undefined,
+  droppedFields: readonly { id: string }[],
+): boolean {
+  const harmlessIds = new Set(
+    [...listSealedFields(current.outline ?? null), ...droppedFields].map(({ id }) => id),
+  );
+  return listSealedFields(desired?.outline ?? null).some(({ id }) => !harmlessIds.has(id));
 }

@@ -79,3 +79,21 @@ export function listSealedFields(outline: Value): (FoundMarker & { id: string })
     }));
   });
 }
+
+/**
+ * Finds the recipes in an earlier version of an outline whose values were dropped by the time of a later version. Such
+ * values may have leaked, so a restore doesn't bring them back.
+ */
+export function listDroppedRecipes(earlier: Value, later: Value): (FoundMarker & { droppedAt: string })[] {
+  const listRecipes = (outline: Value) => listMarkers(outline).filter(({ tag }) => tag === '!generate');
+  // These ISO 8601 times can be compared as strings.
+  const getTime = ({ marker }: FoundMarker, name: string) => String(getGeneratedState(marker)?.[name] ?? '');
+  const drops = new Map(
+    listRecipes(later).map((recipe) => [JSON.stringify(recipe.path), getTime(recipe, 'dropped_at')]),
+  );
+  return listRecipes(earlier).flatMap((recipe) => {
+    const droppedAt = drops.get(JSON.stringify(recipe.path)) ?? '';
+    const isDropped = getTime(recipe, 'dropped_at') < droppedAt && getTime(recipe, 'made_at') < droppedAt;
+    return isDropped ? [{ ...recipe, droppedAt }] : [];
+  });
+}

@@ -20,6 +20,7 @@ export {
   getGeneratedValue,
   getRecipe,
   isGeneratedPillarName,
+  listDroppedRecipes,
   listSealedFields,
   stripGeneratedState,
 } from './generated.ts';

@@ -32,6 +32,7 @@ import {
   updateMarkerState,
 } from '../secrets/outlines/generated-state.ts';
 import { checkStoredOutlineSize } from '../secrets/outlines/plan.ts';
+import { markAsDropped } from './dropped-values.ts';
 import { findCertificateRefusals } from './protected-names.ts';
 import { type GeneratedSlot, predatesRecipeRotation } from './slots.ts';
 
@@ -199,7 +200,10 @@ function buildPendingChange(slots: PendingChange['slots'], dropsPrevious: boolea
           buildMinionMarker(slot),
           dropsPrevious || predatesRecipeRotation(slot, 'dropped_at'),
         )
-      : retireGeneratedValue(slot.source.marker, dropsPrevious),
+      : retireGeneratedValue(
+          dropsPrevious ? markAsDropped(slot.source.marker) : slot.source.marker,
+          dropsPrevious,
+        ),
   );
   const { value: before, hidden } = readOutline(source.pillar.value) as Outline;
   const emptied = new Map(slots.map((slot, i) => [slot.source.marker, markers[i]]));

@@ -15,6 +15,7 @@ import type { KmsClient } from '../kms/kms.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import { planOutlineSecrets } from '../secrets/outlines/plan.ts';
 import { sealFields } from '../secrets/outlines/write.ts';
+import { findDroppedRecipes, keepDrops } from './dropped-values.ts';
 import { getMarkerTimeMs } from './slots.ts';
 
 export type DeletedMinionHistoryStore = Pick<EstateStore, 'readStates' | 'listVersions'>;
@@ -76,17 +77,37 @@ export function describeValueOutlivingMinion(name: string, { path }: FoundMarker
   return `${describeFieldPath(path, name)} gets a new value, because its minion was deleted after the earlier one was generated`;
 }
 
-/** Prepares a pillar from the history for a restore. `draft` has only the recipes of its outlived values. */
-export async function planRegenerationOnRestore(store: DeletedMinionHistoryStore, pillar: PillarDraft) {
+/**
+ * Prepares a pillar from the history for a restore. `draft` has only the recipes of its outlived and dropped values.
+ * @param tick that of the version
+ */
+export async function planRegenerationOnRestore(
+  store: DeletedMinionHistoryStore,
+  pillar: PillarDraft,
+  tick: number,
+) {
   const outlived = await findValuesOutlivingMinion(store, pillar);
-  const warnings = outlived.map((marker) => describeValueOutlivingMinion(pillar.name, marker));
-  const stored = outlived.length === 0 ? undefined : readOutline(pillar.value);
+  const dropped = await findDroppedRecipes(store, { ...pillar, tick });
+  const droppedValues = dropped.filter(({ marker }) => getGeneratedState(marker)?.current !== undefined);
+  const warnings = [
+    ...outlived.map((marker) => describeValueOutlivingMinion(pillar.name, marker)),
+    ...droppedValues.map(
+      ({ path }) =>
+        `${describeFieldPath(path, pillar.name)} gets a new value, because a rotation dropped the earlier one`,
+    ),
+  ];
+  const stored = outlived.length + dropped.length === 0 ? undefined : readOutline(pillar.value);
   if (stored === undefined) return { draft: pillar, warnings };
-  const plan = planOutlineSecrets(stored.value, clearGeneratedValues(stored.value, outlived));
-  const draft = { ...pillar, value: joinOutline(pillar.value, { ...stored, value: plan.outline }) };
+  const buildDraft = (enc: Value, outline: Value) => ({
+    ...pillar,
+    value: joinOutline(enc, { ...stored, value: keepDrops(outline, dropped) }),
+  });
+  const replaced = [...outlived, ...droppedValues];
+  if (replaced.length === 0) return { draft: buildDraft(pillar.value, stored.value), warnings };
+  const plan = planOutlineSecrets(stored.value, clearGeneratedValues(stored.value, replaced));
   const generate = async (kms: Pick<KmsClient, 'changeFields'>, call: CallContext): Promise<PillarDraft> => {
     const { enc, outline } = await sealFields(kms, pillar, pillar.value, plan, call);
-    return { ...pillar, value: joinOutline(enc, { ...stored, value: outline }) };
+    return buildDraft(enc, outline);
   };
-  return { draft, warnings, generate };
+  return { draft: buildDraft(pillar.value, plan.outline), warnings, generate };
 }

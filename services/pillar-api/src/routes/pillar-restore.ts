@@ -48,7 +48,11 @@ export function pillarRestoreRoutes({ estate, kms }: RouteDeps): readonly Route[
         const { tgtType, tgtId, pillarenv, name, createdBy, createdAtMs } = current;
         const value = await resolveRestoredValue(kms, principal, version, current, call);
         const past = { pid, tgtType, tgtId, pillarenv, name, value, isSecret };
-        const { draft, warnings, generate } = await planRegenerationOnRestore(estate.store, past);
+        const { draft, warnings, generate } = await planRegenerationOnRestore(
+          estate.store,
+          past,
+          version.tick,
+        );
         const buildChange = (record: PillarDraft): ChangeRequest => ({
           door: 'pillar',
           actor,

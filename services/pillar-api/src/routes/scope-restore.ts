@@ -14,11 +14,7 @@ import { getExistingPid } from '../effects/simulate-mutations.ts';
 import { recordAuditSummary } from '../estate/audit-annotations.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { Actor, ChangeRequest } from '../estate/pipeline-types.ts';
-import {
-  describeValueOutlivingMinion,
-  findValuesOutlivingMinion,
-  planRegenerationOnRestore,
-} from '../generated-values/outlived-values.ts';
+import { planRegenerationOnRestore } from '../generated-values/outlived-values.ts';
 import { findScope } from '../history/find-scope.ts';
 import {
   assertNoConflicts,
@@ -188,17 +184,13 @@ function countChanges({ create, update, remove, conflicts }: ScopeRestoreChanges
 async function findWarnings({ store }: Deps, { create, update }: ScopeRestoreChanges) {
   const warnings: string[] = [];
   for (const { past } of [...create, ...update])
-    warnings.push(
-      ...(await findValuesOutlivingMinion(store, past)).map((outlivedValue) =>
-        describeValueOutlivingMinion(past.name, outlivedValue),
-      ),
-    );
+    warnings.push(...(await planRegenerationOnRestore(store, past, past.tick)).warnings);
   return warnings.length === 0 ? undefined : warnings;
 }
 
 /**
  * Deletions come first, because they free up names.
- * @param shouldGenerate whether to generate outlived values again, which a preview doesn't need
+ * @param shouldGenerate whether to generate outlived and dropped values again, which a preview doesn't need
  */
 async function buildMutations(
   deps: Deps,
@@ -211,15 +203,8 @@ async function buildMutations(
   );
   for (const { past, current } of puts) {
     const { pid, tgtType, tgtId, pillarenv, name, value, isSecret } = past;
-    const renewal = await planRegenerationOnRestore(deps.store, {
-      pid,
-      tgtType,
-      tgtId,
-      pillarenv,
-      name,
-      value,
-      isSecret,
-    });
+    const pillar = { pid, tgtType, tgtId, pillarenv, name, value, isSecret };
+    const renewal = await planRegenerationOnRestore(deps.store, pillar, past.tick);
     const record =
       shouldGenerate && renewal.generate ? await renewal.generate(deps.kms, deps.call) : renewal.draft;
     mutations.push({ kind: 'pillar.restore', expectTick: current.tick, record });

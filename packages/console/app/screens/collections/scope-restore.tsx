@@ -64,6 +64,9 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
           <span class="mono">{plan?.[group].map(({ name }) => formatName(name)).join(', ')}</span>
         </p>
       ))}
+      {plan?.warnings?.map((warning) => (
+        <p key={warning}>{warning}.</p>
+      ))}
       {plan && !isBlocked && (
         <p class="faint">
           {count === 0
