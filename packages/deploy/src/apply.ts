@@ -41,6 +41,7 @@ import { installJobs, removeSurplusJobs } from './jobs/install.ts';
 import { adviseOnUnscheduledJobs } from './jobs/list.ts';
 import { lockHosts } from './jobs/lock.ts';
 import { signInAsDoctor } from './key-sign-ins.ts';
+import { adviseOnRenewedMasterPasswords } from './master-password.ts';
 import { isService, type Part, SERVICES, THIRD_PARTY_SERVERS } from './parts.ts';
 import { type DeploymentPlan, isUpToDate } from './plan.ts';
 import { recordProduction } from './rehearsal.ts';
@@ -198,6 +199,7 @@ export async function applyPlan(site: Installation, plan: DeploymentPlan): Promi
         ]
       : []),
     ...adviseOnCaRotation(site.secrets, plan.renewed),
+    ...adviseOnRenewedMasterPasswords(plan.renewed),
     ...(replaced.includes(BRIDGE_KEY_FILE)
       ? [
           'The bridge key has changed. Run "colonnade deploy master ID --installer FILE" for each sealed master, and run that file on its hosts (docs/salt/salt-master.md#update-the-connection).',

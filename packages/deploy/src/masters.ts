@@ -1,11 +1,4 @@
-import { randomBytes } from 'node:crypto';
-import {
-  buildMasterAclRules,
-  ColonnadeError,
-  masterRedisUser,
-  parseApiTokenId,
-  type zMasterCreated,
-} from '@colonnade/contracts';
+import { ColonnadeError, parseApiTokenId, type zMasterCreated } from '@colonnade/contracts';
 import type { z } from 'zod';
 import { BRIDGE_KEY_FILE, findPublicBridgeKey, hasBridgeKeySetting } from './bridge-keys.ts';
 import { compareSecrets, listInstalledCredentials } from './compare-secrets.ts';
@@ -22,6 +15,7 @@ import {
   listHostsRunningPart,
   listInstances,
 } from './installation.ts';
+import { writeMasterUser } from './master-password.ts';
 import { findMasterOptionsFile, getFormerMasterOptionsFile } from './migrations.ts';
 import { isProductionAddress } from './rehearsal.ts';
 import { retryWithProgress } from './retry.ts';
@@ -50,7 +44,7 @@ export async function addMaster(site: Installation, id: string): Promise<string>
   const { secrets } = site;
   const bridgeKey = findMasterBridgeKey(site, id);
   await recordUnreachableHosts(site);
-  if (!site.config.kubernetes) await assertOtherUsersUnchanged(site, id);
+  if (!site.config.kubernetes) await assertUsersUnchanged(site);
   const isComplete = CREDENTIAL_FILES.every((file) => secrets.has(`masters/${id}/${file}`));
   // In Kubernetes, the API may not have its ingress yet.
   if (!isComplete || !site.config.kubernetes) await ensureCredentials(site, id);
@@ -86,9 +80,10 @@ export async function addMaster(site: Installation, id: string): Promise<string>
 
 /**
  * Checks that it is safe to send all the users in this folder to every Redis server.
- * @throws ColonnadeError `misconfigured` if that would change another user
+ * @throws ColonnadeError `misconfigured` if that would change a user, as an outdated folder does by bringing back a
+ * revoked password
  */
-async function assertOtherUsersUnchanged(site: Installation, id: string): Promise<void> {
+async function assertUsersUnchanged(site: Installation): Promise<void> {
   const credentials = listInstalledCredentials(
     site,
     await readInstalledInstances(site, listHostsRunningPart(site, 'redis')),
@@ -101,13 +96,11 @@ async function assertOtherUsersUnchanged(site: Installation, id: string): Promis
       'misconfigured',
       `nothing was changed: the mergers' key differs from ${site.secrets.path(BRIDGE_KEY_FILE)}. Restore the current file, or run "colonnade deploy apply" first`,
     );
-  const otherChangedFiles = changed.filter(
-    (name) => /^(?:redis-[a-z]+$|masters\/)/u.test(name) && !name.startsWith(`masters/${id}/`),
-  );
-  if (otherChangedFiles.length === 0) return;
+  const changedFiles = changed.filter((name) => /^(?:redis-[a-z]+$|masters\/)/u.test(name));
+  if (changedFiles.length === 0) return;
   throw new ColonnadeError(
     'misconfigured',
-    `nothing was changed: the passwords in Redis differ from ${otherChangedFiles.join(', ')} in ${site.secrets.path('')}. Restore the current files, or run "colonnade deploy apply" first`,
+    `nothing was changed: the passwords in Redis differ from ${changedFiles.join(', ')} in ${site.secrets.path('')}. Restore the current files, or run "colonnade deploy apply" first`,
   );
 }
 
@@ -134,14 +127,12 @@ async function ensureCredentials(site: Installation, id: string): Promise<void> 
       (await callApi<{ token: string }>(site, `${url}/${id}/tokens`, {})).token,
     );
   if (secrets.has(toSecretName('redis-password')) && secrets.has(toSecretName('users.acl'))) return;
-  const password = secrets.find(toSecretName('redis-password')) ?? randomBytes(32).toString('base64url');
-  const rules = buildMasterAclRules(id, password);
   const previousHashes = secrets.find(toSecretName('users.acl'))?.match(/#\w{64}/gu) ?? [];
-  secrets.put(
-    toSecretName('users.acl'),
-    `user ${masterRedisUser(id)} ${[...new Set([...rules, ...previousHashes])].join(' ')}`,
-  );
-  secrets.put(toSecretName('redis-password'), password);
+  writeMasterUser(secrets, id, previousHashes);
+  if (previousHashes.length > 0)
+    site.print(
+      `The earlier Redis password of ${id} still works. Once its hosts have the new one, revoke it by applying with --renew masters/${id}/users.acl`,
+    );
 }
 
 /** Whether the master's token in `secrets` has one of these IDs. If not, it was revoked or is newer than the backup. */

@@ -6,6 +6,7 @@ import { renewCa } from './certificates.ts';
 import { isConsoleCertificateFile } from './console-certificate.ts';
 import { isCaFile } from './credentials.ts';
 import { HEALTH_TOKEN_FILE } from './first-install.ts';
+import { findMasterOfPasswordFile, writeMasterUser } from './master-password.ts';
 import { isRootKeyFile } from './root-key/keys.ts';
 import type { SecretsFolder } from './secrets.ts';
 
@@ -27,8 +28,18 @@ export function requireRenewableSecrets(
       );
     if (isConsoleCertificateFile(name))
       throw createRefusal('that file is your own. Replace it, and apply without --renew');
+    const master = findMasterOfPasswordFile(name);
+    if (master !== undefined) {
+      const passwordFile = `masters/${master}/redis-password`;
+      if (!secrets.has(`masters/${master}/users.acl`)) throw createRefusal('"secrets" has no such master');
+      if (!secrets.has(passwordFile) && !renewed.includes(passwordFile))
+        throw createRefusal(`${passwordFile} is not there, so the master would be locked out`);
+      continue;
+    }
     if (/^masters(?:\/|$)/u.test(name))
-      throw createRefusal('"colonnade deploy master" writes the files of a master');
+      throw createRefusal(
+        'only redis-password and users.acl can be renewed. "colonnade deploy master" writes the other files of a master',
+      );
     if (isCaCertificateFile(name)) {
       const key = name.replace(/crt$/u, 'key');
       if (listPreviousCas(secrets, name).length === 0)
@@ -52,7 +63,12 @@ export function requireRenewableSecrets(
 /** Removes the files to renew, so that they are recreated when next needed. */
 export function renewSecrets(secrets: SecretsFolder, names: readonly string[]): void {
   for (const name of new Set(names)) {
-    if (isCaCertificateFile(name)) retirePreviousCas(secrets, name);
+    const master = findMasterOfPasswordFile(name);
+    if (master !== undefined) {
+      // users.acl stays, because it is what makes the folder a master.
+      if (name.endsWith('/redis-password')) secrets.remove(name);
+      writeMasterUser(secrets, master);
+    } else if (isCaCertificateFile(name)) retirePreviousCas(secrets, name);
     else if (isCaFile(name)) renewCa(secrets, name.replace(/\.key$/u, ''));
     // The bridge key is optional, so nothing else would recreate it.
     else if (name === BRIDGE_KEY_FILE) secrets.put(name, createBridgeKey());

@@ -6,12 +6,14 @@ import { checkConsoleCertificate } from './console-certificate.ts';
 import { createFirstInstallSecrets } from './first-install.ts';
 import { getHostRuntime } from './hosts/install.ts';
 import { CODE_ROOT } from './hosts/release.ts';
+import { warnAboutNewIdentityIssuerInFiles } from './identity-issuer.ts';
 import { type Installation, listInstances } from './installation.ts';
 import { checkJobCommandSyntax } from './jobs/command-syntax.ts';
 import { buildJobFiles } from './jobs/files.ts';
 import { getJobAccountFile, getJobDir, getJobUnitPath, HOST_JOB_NAMES } from './jobs/job.ts';
 import { adviseOnUnscheduledJobs, listHostJobs } from './jobs/list.ts';
 import { listRepairJobs } from './jobs/repair.ts';
+import { adviseOnRenewedMasterPasswords } from './master-password.ts';
 import { warnAboutOldCa } from './master-trust.ts';
 import { getConfigDir, SERVICES } from './parts.ts';
 import { keepNewerPreviousImages } from './previous-images.ts';
@@ -82,6 +84,7 @@ export function writeDeploymentFiles(
         : buildKubernetesFiles(upgrade.site, kubernetes),
     );
   });
+  warnAboutNewIdentityIssuerInFiles(site, dir);
   if (kubernetes !== undefined) {
     warnAboutUnknownKey(site, path.join(dir, GITOPS_DIR));
     removeDroppedJobs(site, [dir, path.join(dir, GITOPS_DIR)]);
@@ -105,7 +108,12 @@ export function writeDeploymentFiles(
   for (const [name, text] of files) writePrivateFile(path.join(dir, name), text);
   site.secrets.remove(UNUSED_KEY_ID_FILE);
   recordProduction(site);
-  for (const note of [...upgrade.notes, ...adviseOnUnscheduledJobs(site)]) site.print(note);
+  for (const note of [
+    ...upgrade.notes,
+    ...adviseOnUnscheduledJobs(site),
+    ...adviseOnRenewedMasterPasswords(renewed),
+  ])
+    site.print(note);
   if (kubernetes !== undefined && !isNew) warnAboutPreviousKeys(site);
   warnAboutOldCa(site);
   warnIfSaltRejectsCa(site);

@@ -14,6 +14,8 @@ import { buildInstanceFiles } from '../src/config/files.ts';
 import { buildGatewayFiles } from '../src/config/gateway.ts';
 import { buildRedisAclLines, REDIS_SENTINEL_SERVICE_NAME } from '../src/config/redis.ts';
 import { type Installation, listHostsRunningPart } from '../src/installation.ts';
+import { syncRedisUsers } from '../src/servers/redis.ts';
+import { sha256 } from '../src/text.ts';
 import { createPod, type LocalPod, openLocalSite } from './local-pods.ts';
 
 const GATEWAY = '127.0.0.9';
@@ -120,6 +122,40 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
     site.secrets.remove('masters/west/users.acl');
     assert.equal(await hasUser('ours'), false);
   });
+
+  for (const runtime of ['a pod', 'a host'])
+    test(`${runtime} disconnects a user who loses a password, but not one who gains one`, async (t) => {
+      const pod = await waitUntilSettled();
+      const [first, second] = ['1'.repeat(43), '2'.repeat(43)];
+      const setPasswords = async (password: string, ...others: string[]) => {
+        const rules = [
+          ...buildMasterAclRules('north', password),
+          ...others.map((other) => `#${sha256(other)}`),
+        ];
+        site.secrets.put('masters/north/users.acl', `user master-north ${rules.join(' ')}`);
+        if (runtime === 'a host') {
+          const config = { ...site.config, kubernetes: undefined };
+          return await syncRedisUsers({ ...site, config, hosts: pods.redis.map(({ address }) => address) });
+        }
+        await mountUsers(pod);
+        await pod.waitUntilReady();
+      };
+      await setPasswords(first);
+      const master = new Redis(site.ports.redis, pod.address, {
+        username: 'master-north',
+        password: first,
+        tls: getTlsOptions(),
+        protocol: 2,
+        enableReadyCheck: false,
+        retryStrategy: () => null,
+      }).on('error', () => {});
+      t.after(() => master.disconnect());
+      await master.ping();
+      await setPasswords(second, first);
+      assert.equal(await master.ping(), 'PONG');
+      await setPasswords(second);
+      await assert.rejects(master.ping(), /closed/u);
+    });
 
   test('a primary hands over before it stops, and returns as a replica even without its volume', async () => {
     const previousPrimary = await waitUntilSettled();

@@ -223,7 +223,7 @@ export const DEPLOY_COMMANDS = [
     path: 'deploy master',
     summary: 'register a Salt master, add its user to every Redis, and write its files',
     details:
-      'If the master is already registered, this creates only the missing files, and its existing credentials stay valid. A new master is sealed if secrets/bridge-key exists. A master that already has an options.yaml in "secrets" stays sealed or plain, as it was. With --installer, it also creates a token for inventories, and renews tokens that are near expiry.',
+      'If the master is already registered, this creates only the missing files, and its existing credentials stay valid. To revoke its Redis password, apply with --renew masters/ID/redis-password. A new master is sealed if secrets/bridge-key exists. A master that already has an options.yaml in "secrets" stays sealed or plain, as it was. With --installer, it also creates a token for inventories, and renews tokens that are near expiry.',
     args: { id: { help: 'logical master: A–Z a–z 0–9 . _ -' } },
     options: { ...FILE_OPTION, ...INSTALLER_OPTION },
     examples: [

@@ -102,7 +102,14 @@ export async function syncRedisUsers(site: Installation): Promise<void> {
   const users = buildRedisAclLines(site).map((line) => line.split(' ').slice(1));
   for (const host of filterReachable(site, listHostsRunningPart(site, 'redis'))) {
     using redis = await connect(site, 'redis', host);
-    for (const args of users) await redis.call('ACL', 'SETUSER', ...args);
+    const previousLines = (await redis.call('ACL', 'LIST')) as string[];
+    for (const [name = '', ...rules] of users) {
+      const hashes = previousLines.find((line) => line.startsWith(`user ${name} `))?.match(/#\w{64}/gu) ?? [];
+      const transaction = redis.multi().call('ACL', 'SETUSER', name, ...rules);
+      // Redis checks a password only when a client connects.
+      if (hashes.some((hash) => !rules.includes(hash))) transaction.call('CLIENT', 'KILL', 'USER', name);
+      for (const [error] of (await transaction.exec()) ?? []) if (error) throw error;
+    }
     const staleUsers = (await listRedisUsers(site, host)).filter(
       (name) => !users.some(([user]) => user === name),
     );

@@ -126,8 +126,15 @@ if ! cmp -s ${MOUNTED_USERS} users.acl && ${SECRET_MATCHES_VOLUME_SCRIPT}; then
   answers=$({
     grep -vxFf users.acl next.acl | sed '/^user colonnade-admin /d; s/^user/ACL SETUSER/'
     for name in $(cut -d' ' -f2 users.acl); do grep -qF "user $name " next.acl || echo "ACL DELUSER $name"; done
+    # Redis checks a password only when a client connects, so disconnect each user that has lost one.
+    grep -vxFf next.acl users.acl | sed '/^user colonnade-admin /d' | while read -r _ name rules; do
+      line=$(grep -F "user $name " next.acl) || continue
+      for hash in $(echo "$rules" | grep -oE '#[0-9a-f]{64}'); do
+        case $line in *"$hash"*) ;; *) echo "CLIENT KILL USER $name" ;; esac
+      done
+    done
     echo PING
-  } | redis 2>&1 | grep -vxE 'OK|[01]' || true)
+  } | redis 2>&1 | grep -vxE 'OK|[0-9]+' || true)
   [ "$answers" = PONG ] || fail "the users could not be loaded: $answers"
   mv next.acl users.acl
 fi
