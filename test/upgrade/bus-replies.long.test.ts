@@ -70,6 +70,18 @@ test('the previous pillar-api gets neither the secrets of a lookup nor the start
   );
 });
 
+test("the previous release ignores a keyring's undone destructions", () => {
+  const fields = {
+    installation: 'a',
+    has_store: true,
+    keys: [],
+    former_ids: [],
+    undone_destructions_ms: [1],
+  };
+  for (const schema of [previous.kmsDescribeInstallation.response, previous.zStreamsMark])
+    assert.equal(previous.decode(schema, JSON.stringify(fields)).installation, 'a');
+});
+
 test('only the retired flags are dropped from a request', async () => {
   await using nats = await startRealBus();
   const runner = await nats.connectAs('hook-runner');
@@ -126,6 +138,8 @@ const NEW_FIELDS = new Map([
     current.auditSearchLogCopy.subject,
     ['.items.secrets', '.items.merge', '.items.token_id', '.coverage.lookups_since'],
   ],
+  // The previous release ignores this one.
+  [current.kmsDescribeInstallation.subject, ['.undone_destructions_ms']],
   // Only a new pillar-api asks for these.
   [current.hooksHistory.subject, ['.runs.results.stdout', '.runs.can_retry']],
   [current.kmsJwks.subject, ['.revoked', '.reading_keys']],
