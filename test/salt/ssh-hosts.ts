@@ -62,7 +62,7 @@ export async function checkSshHosts(
 
   const queryHost = async (host: string) => {
     const { stdout, stderr } = await salt('salt-ssh', host, 'config.get', key, 'unset');
-    return [JSON.parse(stdout)[host], /keeps its pillar.*colonnade\.inventory/u.test(stderr)];
+    return [JSON.parse(stdout)[host], /missing or out of date.*colonnade\.inventory/u.test(stderr)];
   };
   assert.deepEqual(await queryHost('new1'), ['on', false]);
   assert.equal((await world.api.call('GET', '/masters/ssh/minions/new1')).status, 200);

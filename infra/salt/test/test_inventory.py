@@ -18,13 +18,14 @@ class Inventories(ModuleCase):
         super().setUp()
         self.refusals = []
         self.verdict = "stale_inventory"
+        self.has_inventory = True
         self.merger = FakeMerger(self.redis.connection(), MASTER, self.answer).__enter__()
         self.addCleanup(self.merger.__exit__)
         self.send = mock.patch.object(inventory, "send_inventory", return_value="d1").start()
         self.addCleanup(mock.patch.stopall)
 
     def answer(self, request, entry):
-        if "grains" in request and self.verdict:
+        if "grains" in request and self.verdict and (self.has_inventory or "only_stored" not in request["grains"]):
             return {"$error": self.verdict}
         return {"$error": self.refusals.pop(0)} if self.refusals else {}
 
@@ -102,13 +103,25 @@ class Inventories(ModuleCase):
         with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
             self.ask({**GRAINS, "roles": ["r" * 200] * 60})
 
-    def test_a_master_without_a_token_is_served_and_warns_only_if_it_had_one(self):
+    def test_a_master_that_never_had_a_token_is_served_unchecked(self):
         self.compile(opts={"grains": GRAINS})
         self.assertEqual(["grains" in request for _, request in self.merger.requests], [False])
+
+    def test_a_master_that_lost_its_token_fails_only_if_the_pillar_differs(self):
         self.ask()
-        self.compile("web-2", {"grains": GRAINS})
-        self.assertRegex(self.logged(), "'web-2' follows its stored inventory.*inventory_token_file")
-        self.assertEqual(self.causes(), [])
+        with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
+            self.compile(opts={"grains": GRAINS})
+        self.assertEqual(self.causes(), ["inventory_token"])
+        self.verdict = None
+        self.compile(opts={"grains": GRAINS})
+
+    def test_an_ssh_host_without_a_token_fails_only_if_it_has_an_outdated_inventory(self):
+        opts = {"grains": GRAINS, "_ssh_version": (9, 2), "__master_opts__": {"cachedir": self.cachedir}}
+        with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
+            self.compile(opts=opts)
+        self.has_inventory = False
+        self.compile(opts=opts)
+        self.assertRegex(self.log.lines[-1], "'web-1'.*set inventory_token_file")
 
     def test_only_the_chosen_grains_are_compared(self):
         self.verdict = None
@@ -117,9 +130,15 @@ class Inventories(ModuleCase):
         self.assertIn("Debian", request["grains"])
         self.assertNotIn("1234", request["grains"])
 
-    def test_grains_that_do_not_fit_in_a_request_cause_only_a_warning(self):
-        self.compile(opts={"grains": {**GRAINS, "roles": ["r" * 200] * 60}, "__role": "minion"})
-        self.assertIn("too large", self.logged())
+    def test_a_grain_that_does_not_fit_in_a_request_leaves_the_others_compared(self):
+        opts = {"grains": {**GRAINS, "roles": ["r" * 200] * 60}, "__role": "minion"}
+        with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
+            self.compile(opts=opts)
+        self.verdict = None
+        self.compile(opts=opts)
+        compared = self.merger.requests[-1][1]["grains"]
+        self.assertEqual(("Debian" in compared, "roles" in compared), (True, False))
+        self.assertRegex(self.logged(), "too large.*roles")
 
     def test_a_refused_request_is_not_repeated_without_its_digest(self):
         self.refusals = ["bad_request"]
@@ -188,9 +207,17 @@ class Inventories(ModuleCase):
             self.send.side_effect = None
             self.assertEqual(self.ask_over_ssh(grains), (is_new, True))
 
-    def test_an_existing_ssh_host_keeps_its_pillar_with_a_warning(self):
+    def test_an_existing_ssh_host_fails_only_if_its_inventory_gives_another_pillar(self):
+        self.send.side_effect = ApiError("409", 409, {"code": "already_exists"})
+        with self.assertRaisesRegex(Exception, "^COLONNADE_UNAVAILABLE$"):
+            self.ask_over_ssh()
+        self.verdict = None
+        self.assertEqual(self.ask_over_ssh(), (True, False))
+
+    def test_an_existing_ssh_host_without_an_inventory_keeps_its_pillar_with_a_warning(self):
+        self.has_inventory = False
         for error, warning in (
-            (ApiError("409", 409, {"code": "already_exists"}), "keeps its pillar.*colonnade.inventory hosts="),
+            (ApiError("409", 409, {"code": "already_exists"}), "missing or out of date.*colonnade.inventory hosts="),
             (ApiError("pillar-api did not answer"), "was not stored"),
         ):
             self.send.side_effect = error

@@ -75,6 +75,7 @@ function assertPlanMatchesGrains(
   const sent = parseGrains(request.grains);
   const stored = view.inventory(master, id)?.facts as InventoryFacts | undefined;
   if (minion === undefined || sent === undefined) return;
+  if (stored === undefined && sent.only_stored) return;
   // Another program's inventory needn't agree with the grains.
   if (stored !== undefined && !sent.is_sender && !isBuiltFromGrains(stored)) return;
 

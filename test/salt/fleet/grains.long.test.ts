@@ -67,6 +67,25 @@ describe('a pillar follows the grains of its request', { skip, timeout: 900_000 
     assert.doesNotMatch(host.getLog(), /stored inventory/u);
   });
 
+  test("a master that has lost its token never serves a moved minion the old site's secret", async () => {
+    await using sender = await startHost('lost', { opts: { engines: [] } });
+    await sender.connect('lost', 'ber');
+    const opts = { engines: [], cachedir: path.join(world.stack.dir, sender.name) };
+    await using host = await startHost('lost', { opts, ...WITHOUT_TOKEN });
+    assert.equal((await host.connect('lost', 'ber', { kernel: 'new' })).vpn, getSiteSecret('ber'));
+    assert.deepEqual((await host.connect('lost', 'ams'))._errors, REFUSED);
+  });
+
+  test('salt-ssh without a token serves a host that has no inventory, but not an outdated one', async () => {
+    await using sender = await startHost('over-ssh', { opts: { engines: [] } });
+    await using host = await startHost('over-ssh', { opts: { engines: [] }, isSsh: true, ...WITHOUT_TOKEN });
+    const { _errors, vpn } = await host.connect('over-ssh', 'ber');
+    assert.deepEqual([_errors, vpn], [undefined, undefined]);
+    await sender.connect('over-ssh', 'ber');
+    assert.equal((await host.connect('over-ssh', 'ber')).vpn, getSiteSecret('ber'));
+    assert.deepEqual((await host.connect('over-ssh', 'ams'))._errors, REFUSED);
+  });
+
   test('a masterless host without a token fails only if its grains are known to give other values', async () => {
     await using host = await startHost('mute', { opts: { __role: 'minion', engines: [] }, ...WITHOUT_TOKEN });
     await createRule('empty', { field: 'properties.grains.site', op: 'eq', value: 'rome' }, false);

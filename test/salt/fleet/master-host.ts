@@ -23,6 +23,8 @@ export type HostOptions = {
   colonnade?: object;
   /** With a key, the host seals its requests, and uses an identity instead of the master's token. */
   bridgeKey?: string | undefined;
+  /** Whether the module gets its settings as it does from salt-ssh. */
+  isSsh?: boolean;
   /** The sources that the module is loaded from, instead of this checkout. */
   release?: string;
 };
@@ -31,14 +33,15 @@ export type HostOptions = {
 export async function startMasterHost(
   dir: string,
   servers: FleetServers,
-  { bridgeKey, release = REPO_ROOT, ...changes }: HostOptions = {},
+  { bridgeKey, isSsh, release = REPO_ROOT, ...changes }: HostOptions = {},
 ) {
   const python = await ensureVenv('cryptography', ['cryptography==50.0.2', 'redis==8.2.1'], '3.14');
   const keys = path.join(dir, 'minions');
   await mkdir(keys, { recursive: true });
   const defaults = await configure(dir, servers, bridgeKey);
   const opts = { ...defaults, ...changes.opts, colonnade: { ...defaults.colonnade, ...changes.colonnade } };
-  const args = [path.join(release, 'infra/salt/colonnade_salt'), JSON.stringify(opts)];
+  const ssh = isSsh && { _ssh_version: [9, 2], __master_opts__: opts };
+  const args = [path.join(release, 'infra/salt/colonnade_salt'), JSON.stringify({ ...opts, ...ssh })];
   let log = '';
   const launch = () => {
     const child = spawn(python, ['-B', path.join(import.meta.dirname, 'master_host.py'), ...args]);

@@ -60,25 +60,37 @@ class GrainCheck:
             if error.code != STALE_INVENTORY:
                 raise
             if inventory is None:
-                raise ColonnadeError("unavailable", error.detail) from None
+                raise ColonnadeError("unavailable", error.detail, "inventory_token") from None
         if failure := inventory.try_send(deadline):
             raise failure
         return self._request(register=True)
 
-    def ask_or_warn(self) -> Fields:
+    def ask_unless_outdated(self) -> Fields:
+        """Fail if the host has an inventory that gives another pillar than its grains. It may well have none."""
+        try:
+            return self._request_comparison(is_sender=False, only_stored=True) or self._request()
+        except ColonnadeError as error:
+            if error.code != STALE_INVENTORY:
+                raise
+        step = "" if "inventory_token_file" in self._conf else "set inventory_token_file, and "
+        advice = f"{step}send them with salt-run colonnade.inventory hosts=FILE"
+        raise ColonnadeError("unavailable", f"its grains give another pillar than its stored inventory: {advice}")
+
+    def ask_or_warn(self, ask_anyway: Callable[[], Fields] | None = None) -> Fields:
         """Get the pillar for the stored inventory, and log a warning if the grains would give another."""
         try:
             return self._request_comparison(is_sender=False) or self._request()
         except ColonnadeError as error:
             if error.code != STALE_INVENTORY:
                 raise
+        reply = (ask_anyway or self._request)()
         log.warning(
             "Colonnade: the pillar of %r follows its stored inventory, but these grains would give other values. To "
             "update the inventory, %s. To try other grains, use colonnade render",
             self._minion,
             "run salt-run colonnade.inventory" if "inventory_token_file" in self._conf else "set inventory_token_file",
         )
-        return self._request()
+        return reply
 
     def _ask_with_digest(self, digest: str) -> Fields | None:
         if not digest:
@@ -102,13 +114,31 @@ class GrainCheck:
         self.unsent_cause = failure.cause
         return reply or self._request()
 
-    def _request_comparison(self, is_sender: bool, **options: object) -> Fields | None:
+    def _request_comparison(self, is_sender: bool, only_stored: bool = False, **options: object) -> Fields | None:
         """Return None if the grains cannot be compared."""
-        grains = json.dumps(describe_grains(self._grains, self._conf, is_sender), separators=(",", ":"))
-        if len(json.dumps(grains)) > MAX_GRAINS_BYTES:
-            log.warning("Colonnade: the grains of %r are too large to compare with its inventory", self._minion)
-            return None
+        fields = describe_grains(self._grains, self._conf, is_sender)
+        if only_stored:
+            fields["only_stored"] = True
+        while len(json.dumps(grains := json.dumps(fields, separators=(",", ":")))) > MAX_GRAINS_BYTES:
+            # A sender's facts replace the stored ones, so the merger would take a missing grain for a removed one.
+            dropped = None if is_sender else _drop_largest_grain(fields)
+            subject = "the grains" if dropped is None else f"the grain {dropped}"
+            log.warning("Colonnade: minion %r: too large to compare with its inventory: %s", self._minion, subject)
+            if dropped is None:
+                return None
         return self._request(grains=grains, **options)
+
+
+def _drop_largest_grain(fields: Fields) -> str | None:
+    """Make the description say nothing about one grain, and return its name."""
+    grains: Fields = fields["facts"]["properties"]["grains"]
+    name = max(grains, key=lambda name: len(json.dumps(grains[name])), default=None)
+    if name is not None:
+        del grains[name]
+        fields["names"] = [other for other in fields["names"] if other != name]
+    if name == "roles":
+        fields["facts"].pop("roles", None)
+    return name
 
 
 def describe_grains(grains: Fields, conf: Fields, is_sender: bool) -> Fields:

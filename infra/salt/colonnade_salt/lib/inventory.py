@@ -30,9 +30,9 @@ _NOTES_FOLDER = "colonnade-inventories"
 # The note of a salt-ssh host whose inventory Colonnade did not replace.
 _KEPT = "kept"
 _KEPT_WARNING = (
-    "Colonnade: the salt-ssh host %r keeps its pillar, but its inventory is missing or out of date, so rules don't see "
-    "its grains. To send them, which may change the pillar, save the output of salt-ssh %r grains.items --static "
-    "--out=json, and run salt-run colonnade.inventory hosts=FILE"
+    "Colonnade: the inventory of the salt-ssh host %r is missing or out of date, so rules don't see its grains. To "
+    "send them, which may change the pillar, save the output of salt-ssh %r grains.items --static --out=json, and run "
+    "salt-run colonnade.inventory hosts=FILE"
 )
 _LINE = re.compile(r"[^\x00-\x1f\x7f-\x9f\u2028\u2029]{1,256}\Z")
 
@@ -89,7 +89,7 @@ def send_inventory(options, minion, facts, only_new=False):
 
 def send_for_ssh_host(opts: dict, options: dict, host: str, deadline: float) -> "Inventory | None":
     """
-    Send a new host's inventory. A host that Colonnade already knows with another inventory, or none, keeps its pillar.
+    Send a new host's inventory. That of a host that Colonnade already knows is neither added nor replaced.
 
     Returns None if Colonnade lacks the host's grains. It must not be registered then, or it would be kept without them.
     """

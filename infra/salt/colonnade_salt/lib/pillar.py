@@ -109,13 +109,12 @@ def fetch_reply(
     return reply, {**conf, **accepted_options}
 
 
-def _ask_for_ssh_host(check: GrainCheck, opts: dict, conf: dict, host: str, deadline: float) -> dict | None:
-    """Return None if the host keeps its pillar, whatever its grains are."""
+def _ask_for_ssh_host(check: GrainCheck, opts: dict, conf: dict, host: str, deadline: float) -> dict:
     if "inventory_token_file" not in conf:
-        return check.ask_or_warn()
+        return check.ask_or_warn(check.ask_unless_outdated)
     inventory = send_for_ssh_host(opts, conf, host, deadline)
     conf["register"] = inventory is not None
-    return check.ask_with_inventory(inventory, deadline) if inventory else None
+    return check.ask_with_inventory(inventory, deadline) if inventory else check.ask_unless_outdated()
 
 
 def _ask_for_minion(check: GrainCheck, opts: dict, conf: dict, minion_id: str, deadline: float) -> dict | None:
@@ -130,7 +129,7 @@ def _ask_for_minion(check: GrainCheck, opts: dict, conf: dict, minion_id: str, d
     if inventory:
         return check.ask_with_inventory(inventory, deadline)
     # Sending no inventories is a choice, but a master that used to send them may have lost the option by accident.
-    return check.ask_or_warn() if has_sent_inventories(opts) else None
+    return check.ask_or_send(None, deadline) if has_sent_inventories(opts) else None
 
 
 def leave_mark(opts: dict, minion_id: str, cause: str) -> None:

@@ -9,6 +9,8 @@ export const zRequestGrains = z.object({
   names: z.array(z.string()),
   /** True if the master tried to replace the stored inventory with these facts. */
   is_sender: z.boolean(),
+  /** True if a minion without an inventory gets its pillar, whatever its grains are. */
+  only_stored: z.boolean().optional(),
   /** Limits the comparison to the pillars with these names, and whatever they refer to. */
   pillars: z.array(z.string()).optional(),
 });

@@ -99,6 +99,6 @@ function describeHostProblems(
     .filter(({ cause }) => cause === 'inventory_token')
     .map(
       ({ count }) =>
-        `Its host ${host} could not send the grains of ${formatQuantity(count, 'minion')}, because the token in inventory_token_file is unreadable, expired or revoked. Replace it with one from "colonnade token create NAME --inventories-of ${master}".`,
+        `Its host ${host} could not send the grains of ${formatQuantity(count, 'minion')}, because the token in inventory_token_file is missing, unreadable, expired or revoked. Replace it with one from "colonnade token create NAME --inventories-of ${master}".`,
     );
 }
