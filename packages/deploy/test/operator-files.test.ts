@@ -2,7 +2,7 @@
 // real hosts.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
@@ -209,4 +209,29 @@ test('a restore leaves an existing hooks.d alone, and reports what is missing', 
     /leaves them out: hooks\.d\/a\/deployed\nwarning: .*oidc-client-secret is missing/u,
   );
   assert.equal(existsSync(getPath('hooks.d/a')), false);
+});
+
+const VETO = 'hooks.d/policy-generation-node-ready/check';
+const VETO_HOOKS = `for hook in ${VETO} hooks.d/node-pre-deletion/keep hooks.d/pillar-changed/note; do
+  mkdir -p "$(dirname $hook)"; echo 'exit 1' >$hook; chmod 700 $hook
+  echo /var/lib/colonnade/hook-runner/$hook >>deployed-hooks
+done`;
+
+test('a restore adds the hooks that can veto to an existing hooks.d', { skip }, async (t) => {
+  const { site, messages, getPath } = await install(t);
+  await restoreOperatorFiles(site, backUp(getPath('backup'), VETO_HOOKS));
+  assert.equal(statSync(getPath(VETO)).mode & 0o777, 0o700);
+  assert.match(messages.join('\n'), /^took from the backup: \S+\/keep, \S+\/check\n.*out: \S+\/note$/u);
+});
+
+test('a restore leaves out a veto that is disabled, and all if hooks.d is empty', { skip }, async (t) => {
+  const { site, getPath, remove } = await install(t);
+  const backup = backUp(getPath('backup'), VETO_HOOKS);
+  writePrivateFile(getPath(`${VETO}.disabled`), '');
+  await restoreOperatorFiles(site, backup);
+  assert.equal(existsSync(getPath(VETO)), false);
+  remove('hooks.d');
+  mkdirSync(getPath('hooks.d'));
+  await restoreOperatorFiles(site, backup);
+  assert.deepEqual(readdirSync(getPath('hooks.d')), []);
 });

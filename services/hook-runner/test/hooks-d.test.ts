@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, test } from 'node:test';
+import { VETO_HOOK_FOLDERS } from '@colonnade/contracts';
 import { tempDir } from '@colonnade/test-support/temp';
 import { prepareHookFolders } from '../src/prepare-folders.ts';
 import { HOOK_EVENT_NAMES, HOOK_EVENTS } from '../src/run/hook-events.ts';
@@ -56,6 +57,7 @@ test('an event allows a veto exactly when its description says so', () => {
   for (const name of HOOK_EVENT_NAMES) {
     const { when, veto } = HOOK_EVENTS[name];
     assert.equal(veto, /an error (?:stops|keeps|prevents)/u.test(when), name);
+    assert.equal(veto, VETO_HOOK_FOLDERS.includes(name), name);
   }
 });
 

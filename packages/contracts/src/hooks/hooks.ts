@@ -8,6 +8,14 @@ import { LIMITS } from '../limits.ts';
 export const VETO_EVENTS = ['node-pre-deletion'] as const;
 export type VetoEvent = (typeof VETO_EVENTS)[number];
 
+/** The folders in which a hook's error stops something, including those of a generation. */
+export const VETO_HOOK_FOLDERS: readonly string[] = [
+  ...VETO_EVENTS,
+  'policy-generation-pre-start',
+  'policy-generation-started',
+  'policy-generation-node-ready',
+];
+
 /** `unknown` means that the runner stopped while the hook was running, so the outcome is not known. */
 export const HOOK_STATUSES = ['ok', 'warning', 'error', 'killed', 'unknown'] as const;
 export type HookStatus = (typeof HOOK_STATUSES)[number];

@@ -1,6 +1,7 @@
 // Prepares the files that a restore needs from the operator's folder, other than the secrets.
-import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import path from 'node:path';
+import { VETO_HOOK_FOLDERS } from '@colonnade/contracts';
 import {
   DEPLOYED_HOOKS_FILE,
   HOOKS_DIR_NAME,
@@ -29,25 +30,33 @@ export async function restoreOperatorFiles(site: Installation, dir: string): Pro
 }
 
 /**
- * Restores `hooks.d` from a backup if the operator has no such folder. An existing folder is left alone, because a
- * missing hook may have been removed on purpose.
+ * Restores `hooks.d` from a backup if the operator has no such folder. An existing folder gets only the hooks that can
+ * veto, because the others may have been removed on purpose. An empty one asks for no hooks at all.
  * @param archive hook-runner's state folder
  * @throws ColonnadeError `misconfigured`; `unavailable` if tar fails
  */
 async function restoreHooks(site: Installation, archive: string): Promise<void> {
-  const missingHooks = (await readDeployedHooks(site, archive))
-    .map((hook) => ({ ...hook, name: `${HOOKS_DIR_NAME}/${hook.name}` }))
-    .filter(({ name }) => !existsSync(path.join(site.dir, name)));
-  if (missingHooks.length === 0) return;
-  const names = missingHooks.map(({ name }) => name).join(', ');
-  if (existsSync(path.join(site.dir, HOOKS_DIR_NAME))) {
-    site.print(
-      `warning: these hooks are in the backup but not in your folder, so the restore leaves them out: ${names}`,
-    );
-    return;
+  const dir = path.join(site.dir, HOOKS_DIR_NAME);
+  const has = (name: string) => existsSync(path.join(dir, name));
+  const hasFolder = existsSync(dir);
+  const keepsVetoes = hasFolder && readdirSync(dir).length > 0;
+  // Without its hook, the restored hook-runner would release every change that the hook had rejected.
+  const isVeto = (name: string) =>
+    VETO_HOOK_FOLDERS.some((folder) => name.startsWith(`${folder}/`)) && !has(`${name}.disabled`);
+  const missingHooks = (await readDeployedHooks(site, archive)).filter(({ name }) => !has(name));
+  const { taken, omitted } = Object.groupBy(missingHooks, ({ name }) =>
+    !hasFolder || (keepsVetoes && isVeto(name)) ? 'taken' : 'omitted',
+  );
+  const formatNames = (hooks: OperatorFile[]) =>
+    hooks.map(({ name }) => `${HOOKS_DIR_NAME}/${name}`).join(', ');
+  if (taken) {
+    writeOperatorFiles({ ...site, dir }, taken);
+    site.print(`took from the backup: ${formatNames(taken)}`);
   }
-  writeOperatorFiles(site, missingHooks);
-  site.print(`took from the backup: ${names}`);
+  if (omitted)
+    site.print(
+      `warning: these hooks are in the backup but not in your folder, so the restore leaves them out: ${formatNames(omitted)}`,
+    );
 }
 
 async function readDeployedHooks(site: Installation, archive: string): Promise<OperatorFile[]> {
