@@ -68,6 +68,7 @@ export function createRunner(
         runnerEnv: env,
         allowedEnv: config.allowedEnv,
         ignoredSuffixes: config.ignoredSuffixes,
+        stateDir: config.stateDir,
         graceMs: config.graceMs,
         captureBytes: config.outputBytes,
         unknownStops,
@@ -97,7 +98,7 @@ export function createRunner(
     findFinished: store.findFinished,
     waitUntilCopied: store.waitUntilCopied,
     hasHooks: (event) =>
-      listHooks(path.join(config.hooksDir, event), config.ignoredSuffixes).then(
+      listHooks(path.join(config.hooksDir, event), config.ignoredSuffixes, config.stateDir).then(
         ({ hooks }) => hooks.length > 0,
         () => true,
       ),

@@ -36,7 +36,7 @@ type HookVitals = { hooks_digest: string; skipped_hooks: string[]; skipped_vetoe
  * Creates a function that hashes the names and contents of the enabled hooks, so that hosts can be compared, and lists
  * the hooks that are skipped.
  */
-function createHooksInspector({ hooksDir, ignoredSuffixes }: Config): () => Promise<HookVitals> {
+function createHooksInspector({ hooksDir, stateDir, ignoredSuffixes }: Config): () => Promise<HookVitals> {
   // A hook can be a large binary, so reread it only when it changes.
   const cache = new Map<string, { version: string; digest: Promise<string> }>();
   const readDigest = async (file: string): Promise<string> => {
@@ -49,7 +49,7 @@ function createHooksInspector({ hooksDir, ignoredSuffixes }: Config): () => Prom
   };
   const inspect = async (event: string) => {
     const folder = path.join(hooksDir, event);
-    const { hooks, ignored } = await listHooks(folder, ignoredSuffixes);
+    const { hooks, ignored } = await listHooks(folder, ignoredSuffixes, stateDir);
     const enabled = await Promise.all(
       hooks.map(async ({ name, file }) => [event, name, await readDigest(file).catch(() => '')]),
     );

@@ -64,3 +64,27 @@ test('a hook that loses its execute bit fails, unlike one that is disabled or em
   await writeFile(check, '');
   assert.equal(await watch.look(), false);
 });
+
+test('a hook without #! that loses its execute bit fails too, but data next to it does not', async () => {
+  await using dir = await tempDir('veto-hook');
+  const config = { hooksDir: dir.path, stateDir: dir.path, ignoredSuffixes: [] };
+  const look = () => createVetoHookWatch(config).look();
+  const folder = path.join(dir.path, VETO_HOOK_EVENT);
+  const check = path.join(folder, 'check');
+  await mkdir(folder);
+  await writeFile(path.join(folder, 'allowed-hosts'), 'web\n');
+  await writeFile(check, 'exit 1\n', { mode: 0o755 });
+  assert.equal(await look(), true);
+  await chmod(check, 0o644);
+  assert.deepEqual([await look(), await look()], [true, true]);
+  const { hooks } = await listHooks(folder, [], dir.path);
+  assert.deepEqual(
+    hooks.map(({ name, fault }) => [name, fault?.includes('chmod +x')]),
+    [['check', true]],
+  );
+
+  await writeFile(check, '');
+  assert.equal(await look(), false);
+  await writeFile(check, 'The name now belongs to a note.\n');
+  assert.equal(await look(), false);
+});

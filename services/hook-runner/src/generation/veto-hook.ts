@@ -6,7 +6,8 @@ import type { Bus } from '@colonnade/bus';
 import { estateRecordGenerationVerdicts, startCall } from '@colonnade/contracts';
 import { coalesceCalls } from '@colonnade/service-kit/scheduling';
 import type { HookRunnerConfig } from '../config.ts';
-import { listHooks } from '../run/list-hooks.ts';
+import { recordKnownHooks } from '../run/known-hooks.ts';
+import { isPossiblyProgram, listHooks } from '../run/list-hooks.ts';
 
 export const VETO_HOOK_EVENT = 'policy-generation-node-ready';
 
@@ -33,6 +34,15 @@ export function createVetoHookWatch({
   const folder = path.join(hooksDir, VETO_HOOK_EVENT);
   const marker = path.join(stateDir, MARKER_FILE);
   let seenAtMs = performance.now();
+  const hasHooks = async () => {
+    const { hooks } = await listHooks(folder, ignoredSuffixes, stateDir);
+    const unmarked = await Promise.all(
+      hooks.map(async ({ name, file }) => ((await isPossiblyProgram(file)) ? [] : name)),
+    );
+    // A lost folder may come back without its execute bits.
+    if (existsSync(folder)) await recordKnownHooks(stateDir, unmarked.flat()).catch(() => {});
+    return hooks.length > 0;
+  };
   const watch = {
     /** The hook has appeared, and no generation has been started for that yet. */
     isNew: false,
@@ -42,10 +52,7 @@ export function createVetoHookWatch({
     recordStarted: () => writeFile(marker, 'started\n').catch(() => {}),
     /** Returns the value of `has_veto_hook`. */
     async look(): Promise<boolean | null> {
-      const isInstalled = await listHooks(folder, ignoredSuffixes).then(
-        ({ hooks }) => hooks.length > 0,
-        () => true,
-      );
+      const isInstalled = await hasHooks().catch(() => true);
       const wasInstalled = existsSync(marker);
       // A full disk must not keep the hook from being reported.
       if (isInstalled && !wasInstalled) await writeFile(marker, '', { flag: 'a' }).catch(() => {});

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { type DeclaredEvents, readDeclaredEvents } from './event-filter.ts';
 import { HOOK_EVENT_NAMES, HOOK_EVENTS } from './hook-events.ts';
+import { isKnownHook } from './known-hooks.ts';
 import {
   type DeclaredTimeouts,
   HOOK_HEADER_BYTES,
@@ -79,11 +80,18 @@ type Listing = { hooks: readonly Hook[]; ignored: readonly IgnoredFile[] };
 /**
  * Lists a folder's hooks in run order: the Salt refresh hook first, then the others in byte order of their names. A
  * missing folder has no hooks. Symbolic links are followed, and a broken one is an error if the event's hooks can veto.
+ * @param stateDir needed to recognize a node-ready hook that has neither `#!` nor its execute bit
  * @throws ColonnadeError `unavailable` if the folder cannot be read, since it might contain a hook that would veto
  */
-export async function listHooks(folder: string, ignoredSuffixes: readonly string[]): Promise<Listing> {
+export async function listHooks(
+  folder: string,
+  ignoredSuffixes: readonly string[],
+  stateDir?: string,
+): Promise<Listing> {
   const names = (await readNames(folder)).sort(Buffer.compare);
-  const entries = await Promise.all(names.map((name) => classifyEntry(folder, name, ignoredSuffixes)));
+  const entries = await Promise.all(
+    names.map((name) => classifyEntry(folder, name, ignoredSuffixes, stateDir)),
+  );
   const hooks = entries.filter((entry): entry is Hook => 'file' in entry);
   return {
     hooks: [
@@ -110,6 +118,7 @@ async function classifyEntry(
   folder: string,
   bytes: Buffer,
   suffixes: readonly string[],
+  stateDir: string | undefined,
 ): Promise<Hook | IgnoredFile> {
   const name = bytes.toString('utf8');
   const rawPath = Buffer.concat([Buffer.from(`${folder}/`), bytes]);
@@ -127,7 +136,8 @@ async function classifyEntry(
   if (!executable) {
     // Skipping this hook would release every change that it holds back, and that cannot be undone.
     const guardsPillars = path.basename(folder) === 'policy-generation-node-ready' && !name.startsWith('.');
-    return guardsPillars && (await isPossiblyProgram(rawPath))
+    const wasHook = () => stateDir !== undefined && stats.size > 0 && isKnownHook(stateDir, name);
+    return guardsPillars && (wasHook() || (await isPossiblyProgram(rawPath)))
       ? buildFaultyHook(folder, name, NOT_EXECUTABLE_FAULT)
       : { name, why: 'not executable' };
   }

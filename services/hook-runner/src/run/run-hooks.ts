@@ -53,6 +53,7 @@ export type RunOptions = {
   runnerEnv: Readonly<Record<string, string | undefined>>;
   allowedEnv: readonly string[];
   ignoredSuffixes: readonly string[];
+  stateDir?: string;
   graceMs: number;
   captureBytes: number;
   /** Whether a hook with an unknown outcome stops the remaining hooks. */
@@ -112,7 +113,11 @@ export async function runHooks(
 ): Promise<RunResult> {
   const results: HookResult[] = [];
   try {
-    const { hooks: allHooks, ignored } = await listHooks(options.folder, options.ignoredSuffixes);
+    const { hooks: allHooks, ignored } = await listHooks(
+      options.folder,
+      options.ignoredSuffixes,
+      options.stateDir,
+    );
     const hooks = selectHooks(allHooks, options.parameters);
     listener.onIgnored(ignored);
     if (hooks.length === 0) return { status: 'ok', results, notRun: [], fault: undefined };

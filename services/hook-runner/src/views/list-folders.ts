@@ -6,7 +6,7 @@ import { listHooks } from '../run/list-hooks.ts';
 import { findMisplacedHooks } from '../run/misplaced-hooks.ts';
 import { checkUnsetVariables } from './unset-variables.ts';
 
-type Config = Pick<HookRunnerConfig, 'hooksDir' | 'ignoredSuffixes' | 'allowedEnv'>;
+type Config = Pick<HookRunnerConfig, 'hooksDir' | 'stateDir' | 'ignoredSuffixes' | 'allowedEnv'>;
 
 /** @throws ColonnadeError `bad_request` */
 export function parseHookEventName(name: string): HookEventName {
@@ -28,7 +28,7 @@ export async function listHookFolders(config: Config, event: string | undefined)
 }
 
 async function viewFolder(
-  { hooksDir, ignoredSuffixes, allowedEnv }: Config,
+  { hooksDir, stateDir, ignoredSuffixes, allowedEnv }: Config,
   event: HookEventName,
 ): Promise<HookFolder> {
   const { when, veto, parameters, timeouts } = HOOK_EVENTS[event];
@@ -39,7 +39,7 @@ async function viewFolder(
     parameters: Object.entries(parameters).map(([name, meaning]) => ({ name, meaning })),
   };
   try {
-    const { hooks, ignored } = await listHooks(path.join(hooksDir, event), ignoredSuffixes);
+    const { hooks, ignored } = await listHooks(path.join(hooksDir, event), ignoredSuffixes, stateDir);
     const providedVariables = [...Object.keys(parameters), ...allowedEnv];
     const views = hooks.map(async ({ name, file, declared, fault, unsafe }) => ({
       name,
