@@ -19,7 +19,7 @@ import { getConfigDir, SERVICES } from './parts.ts';
 import { keepNewerPreviousImages } from './previous-images.ts';
 import { listMissingReferencedFiles } from './referenced-files.ts';
 import { assertRehearsalOwnsDatabase, recordProduction } from './rehearsal.ts';
-import { getRootKeyId, hasRootKey, ROOT_KEY_NAMES } from './root-key/keys.ts';
+import { getRootKeyId, hasRootKey, listRootKeyIds, ROOT_KEY_NAMES } from './root-key/keys.ts';
 import { assertRootKeysMatchConfig, protectRootKeys } from './root-key/protect.ts';
 import { buildKubernetesFiles, GITOPS_DIR } from './runtimes/kubernetes/files.ts';
 import { removeDroppedJobs } from './runtimes/kubernetes/jobs.ts';
@@ -67,6 +67,7 @@ export function writeDeploymentFiles(
   // Create the root key first, so that a failed first run does not look like a lost key.
   protectRootKeys(site);
   const keyId = getRootKeyId(site);
+  assertWrittenWithOwnKey(site, path.join(dir, GITOPS_DIR));
   // On hosts, `deploy apply` may put the key to use before this command runs again.
   if (isNew && kubernetes !== undefined) site.secrets.put(UNUSED_KEY_ID_FILE, keyId);
   if (isNew)
@@ -85,10 +86,7 @@ export function writeDeploymentFiles(
     );
   });
   warnAboutNewIdentityIssuerInFiles(site, dir);
-  if (kubernetes !== undefined) {
-    warnAboutUnknownKey(site, path.join(dir, GITOPS_DIR));
-    removeDroppedJobs(site, [dir, path.join(dir, GITOPS_DIR)]);
-  }
+  if (kubernetes !== undefined) removeDroppedJobs(site, [dir, path.join(dir, GITOPS_DIR)]);
   writePrivateFile(gitignoreFile, kubernetes === undefined ? GITIGNORE_ALL : GITIGNORE_SECRETS);
   // An earlier run may have left services that have moved, or credentials that the hosts no longer get.
   const services = SERVICES.flatMap((service) => [
@@ -123,14 +121,15 @@ export function writeDeploymentFiles(
   return files.length;
 }
 
-/** Call this after building the manifests, which records the current keys, and before replacing the earlier ones. */
-function warnAboutUnknownKey(site: Installation, gitops: string): void {
+/** @throws ColonnadeError `misconfigured` if the manifests in the folder belong to another installation */
+function assertWrittenWithOwnKey(site: Installation, gitops: string): void {
   const file = path.join(gitops, 'crypto-kms.yaml');
   if (!existsSync(file)) return;
   const id = /secretName: ["']?crypto-kms-(\w+)/u.exec(readFileSync(file, 'utf8'))?.[1];
-  if (id === undefined || readRecordedRootKeyIds(site).includes(id)) return;
-  site.print(
-    `warning: ${gitops} was written with another root key (${id}), which ${site.secrets.path('')} has no record of. Unless you meant to replace that installation, do not commit or apply these files: undo the changes, restore its "secrets" folder, and run this command again`,
+  if (id === undefined || [...readRecordedRootKeyIds(site), ...listRootKeyIds(site)].includes(id)) return;
+  throw new ColonnadeError(
+    'misconfigured',
+    `${gitops} was written with another root key (${id}), which ${site.secrets.path('')} has no record of, so it was left as it is. Run this command next to that installation's "secrets" folder, or name a new folder. To replace those files, delete ${gitops} first`,
   );
 }
 

@@ -143,15 +143,20 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
     assert.equal(render(), '');
   });
 
-  test('warn when they replace those of another root key, but not after a rotation', async (t) => {
-    const { render, sh, open, getPath } = await createFolder(t);
+  test('never replace those of another root key, except after a rotation', async (t) => {
+    const { render, sh, open, read, getPath } = await createFolder(t);
     await sh(`${ROTATE}; rm .root-key-ids`);
     assert.doesNotMatch(render(), /another root key/u);
     await sh(`${ROTATE}; rm old-root-key`);
     assert.equal(render(), '');
     await sh('rm -r secrets out/*.yaml');
     writeDeploymentFiles(open(), getPath('out2'));
-    assert.match(render(), /^warning: .*gitops was written with another root key/u);
+    const before = read('out/gitops/crypto-kms.yaml');
+    assert.throws(render, /gitops was written with another root key.*name a new folder/u);
+    assert.equal(read('out/gitops/crypto-kms.yaml'), before);
+    await sh('rm -r out/gitops');
+    render();
+    assert.notEqual(read('out/gitops/crypto-kms.yaml'), before);
   });
 
   test('ask for the secrets folder in a fresh clone, and never for hosts', async (t) => {
