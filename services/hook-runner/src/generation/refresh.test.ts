@@ -29,7 +29,15 @@ const FOLDER = 'policy-generation-finished';
 
 /** A generation's touches, or something that happens before the next generation. */
 type Round =
-  TouchedTarget[] | 'restart' | 'veto' | 'power failure' | 'serve' | 'change' | 'rotate' | 'revert';
+  | TouchedTarget[]
+  | 'restart'
+  | 'veto'
+  | 'power failure'
+  | 'serve'
+  | 'change'
+  | 'rotate'
+  | 'unrotate'
+  | 'revert';
 type Message = { generation?: string; touched?: { id?: string }; minions: unknown[] };
 
 /**
@@ -90,6 +98,8 @@ async function generateWith(
     if (round === 'rotate') estate.secrets += 1;
     if (round === 'revert') Object.assign(estate, { a: 1, secrets: 1 });
     if (round === 'restart') generations.skippedRefreshes.clear();
+    if (round === 'restart') generations.lookupRefreshes.clear();
+    if (round === 'unrotate') estate.secrets -= 1;
     if (round === 'veto') await writeFile(vetoHook, '#!/bin/sh\nrm "$0"; exit 1\n', { mode: 0o755 });
     if (round === 'power failure') {
       await rm(getPolicyFolders(config.stateDir, 'east', 'a').current, { recursive: true });
@@ -205,6 +215,13 @@ test('a revert to the accepted pillar refreshes a minion only if it got other lo
       .length;
   assert.equal(await countRefreshes(), 1);
   assert.equal(await countRefreshes('rotate', [MINION]), 3);
+});
+
+test('a rejected minion is refreshed once if a rotation is undone after a restart', async () => {
+  const countRefreshes = async (...rounds: Round[]) =>
+    (await generateWith(ACCEPTS_FIRST, ['serve', ...REJECTED, ...rounds, [MINION], [MINION]])).told.length;
+  assert.equal(await countRefreshes('restart'), 1);
+  assert.equal(await countRefreshes('rotate', [MINION], 'restart', 'unrotate'), 3);
 });
 
 test('a rejected minion is not refreshed if it would get rejected values or none, or in a loop', async () => {

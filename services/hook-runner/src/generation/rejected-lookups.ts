@@ -29,12 +29,17 @@ export function planLookupRefreshes(
   generation: string,
   failed: readonly { minion: MinionName; lookups?: LookupDigests | undefined }[],
   volatileNames: ReadonlySet<string>,
-  { lookupRefreshes }: Pick<GenerationStore, 'lookupRefreshes'>,
+  store: Pick<GenerationStore, 'lookupRefreshes' | 'readDigests'>,
 ): string[] {
+  if (failed.length === 0) return [];
+  const { lookupRefreshes } = store;
+  // After a restart, only its missing digest shows that a minion may hold other secrets than the accepted ones.
+  const digests = store.readDigests(failed.map(({ minion }) => minion));
   return failed.flatMap(({ minion, lookups }) => {
     const name = formatMinionName(minion);
     if (lookups === undefined || volatileNames.has(name)) return [];
-    if (lookups.rejected === (lookupRefreshes.get(name)?.digest ?? lookups.accepted)) return [];
+    const held = lookupRefreshes.get(name)?.digest ?? (digests.has(name) ? lookups.accepted : undefined);
+    if (lookups.rejected === held) return [];
     lookupRefreshes.set(name, { generation, digest: lookups.rejected });
     return name;
   });
