@@ -15,8 +15,7 @@ type NamedPillar = { name: string; hidden?: boolean | undefined };
 type Audience = {
   envs: readonly string[];
   other_envs: boolean;
-  reached?: number | bigint | undefined;
-} & Record<'users' | 'assumed_users', number | bigint>;
+} & Record<'reached' | 'users' | 'assumed_users', number | bigint>;
 
 const MAX_NAMES_SHOWN = 5;
 
@@ -96,6 +95,6 @@ export function describeServedEnvs({ envs, other_envs }: Audience): string {
 /** Returns a phrase such as `used by 2 of 40 minions`. */
 export function describeUsers({ reached, users, assumed_users: assumed }: Audience): string {
   if (Number(reached) === 0) return 'no registered minion that you may see can look it up';
-  const known = `used by ${reached === undefined ? '' : `${users} of `}${formatQuantity(Number(reached ?? users), 'minion')}`;
+  const known = `used by ${users} of ${formatQuantity(Number(reached), 'minion')}`;
   return Number(assumed) === 0 ? known : `${known}, and perhaps by ${assumed} whose use is not known yet`;
 }

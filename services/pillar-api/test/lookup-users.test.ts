@@ -1,7 +1,7 @@
 // The server knows who uses a lookup secret, shows that, and refuses to take the secret from them.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { type Lookup, parseLookupPillarName } from '@colonnade/contracts';
+import { type Lookup, type Place, parseLookupPillarName } from '@colonnade/contracts';
 import { type EstateStore, openSqliteStore, voidSecretUses } from '@colonnade/estate-store';
 import {
   type ApiUser,
@@ -15,6 +15,7 @@ import {
   sendOk,
 } from '@colonnade/test-support/pillar-api/review-requests';
 import { moveSecrets, startTeamsWorld, type TeamsWorld } from '@colonnade/test-support/pillar-api/teams';
+import { KEYS_PER_QUERY } from '../src/effects/key-batches.ts';
 import { readLookupReach } from '../src/effects/lookup-audience.ts';
 import { findLookupLosses } from '../src/effects/lookup-losses.ts';
 import { createReferenceCache } from '../src/effects/reference-cache.ts';
@@ -43,16 +44,24 @@ after(async () => {
 });
 
 /** Records a compile with these lookups, which are written like the names of their values. */
-async function compile(id: string, ...names: string[]): Promise<void> {
-  const minion = { master: 'm1', id };
+const compile = (id: string, ...names: string[]) => compileAll([{ master: 'm1', id }], names);
+
+async function compileAll(
+  minions: readonly { master: string; id: string }[],
+  names: string[],
+): Promise<void> {
   const clock = await readClock(store);
-  const [use] = await store.getSecretUses([minion]);
+  const [use] = await store.getSecretUses(minions);
   const lookups = names.map((name) => {
     return { env: 'base', ...(parseLookupPillarName(PREFIX + name) as Lookup), digest: 'x' };
   });
   const restart = { epoch: use?.storeEpoch ?? '', lookups: [], is_checked: true };
-  const report = { ...minion, day: '2027-01-08', clock: clock.tick, is_served: true, lookups, restart };
-  await store.recordMinionEvidence({ clock, nowMs: Date.now(), uses: [report] });
+  const report = { day: '2027-01-08', clock: clock.tick, is_served: true, lookups, restart };
+  await store.recordMinionEvidence({
+    clock,
+    nowMs: Date.now(),
+    uses: minions.map(({ master, id }) => ({ master, id, ...report })),
+  });
 }
 
 const inCollection = (collection_id: string) => ({ tgt_type: 'collection', collection_id });
@@ -339,7 +348,7 @@ test('a team and a scoped role learn only about the minions and secrets that the
   await assertCutOff(sendAs(web, 'POST /pillars', draft('busy', inCollection('web'))), /may not see/u);
 });
 
-test('replacing a secret in a large scope finds its users without counting the other minions', async () => {
+test('replacing a secret in a large scope finds its users without comparing the other minions', async () => {
   const ids = Array.from({ length: 60 }, (_, i) => `zone-${100 + i}`);
   await sendOk(admin, 'POST /collections', { id: 'zone', name: 'zone' });
   const minions = ids.map((id) => ({ kind: 'minion', master: 'm1', id, collections: ['zone'] }));
@@ -354,8 +363,8 @@ test('replacing a secret in a large scope finds its users without counting the o
   const body = { outline: { '!secret': 'new' } };
   const { affected, lookup } = (await sendOk(admin, `PUT /pillars/${pid}/outline`, body, OUTCOME))
     .outcome as JsonRow;
-  const { reached, ...audience } = (await sendOk(admin, `GET /pillars/${pid}/reach`)).lookup as JsonRow;
-  assert.deepEqual([reached, audience.users, audience.assumed_users], [60, 2, 1]);
+  const audience = (await sendOk(admin, `GET /pillars/${pid}/reach`)).lookup as JsonRow;
+  assert.deepEqual([audience.reached, audience.users, audience.assumed_users], [60, 2, 1]);
   assert.deepEqual([affected, lookup], [undefined, audience]);
 });
 
@@ -374,22 +383,70 @@ test('the check for lost lookups reads only the minions that may use the secret'
   assert.deepEqual(read, ['zone-156', 'zone-157']);
 });
 
-test("beyond its first batch, a secret's audience reads only the records of possible users", async () => {
-  const ids = Array.from({ length: 210 }, (_, i) => `farm-${100 + i}`);
-  await sendOk(admin, 'POST /collections', { id: 'farm', name: 'farm' });
-  const minions = ids.map((id) => ({ kind: 'minion', master: 'm1', id, collections: ['farm'] }));
-  assert.equal((await sendLines('/import', minions)).status, 200);
+test('a new, renamed, moved or deleted secret in a large scope is compared only if another scope has its name', async () => {
+  const describe = async (request: string, body?: object) => {
+    const headers = request === 'POST /pillars' ? { prefer: 'outcome' } : OUTCOME;
+    const { pid, outcome } = await sendOk(admin, request, body, headers);
+    const { affected, lookup } = outcome as JsonRow;
+    return { pid, counts: [(affected as JsonRow | undefined)?.count, (lookup as JsonRow).reached] };
+  };
+  await compile('zone-157');
+  const { pid, counts } = await describe('POST /pillars', draft('zone/new', inCollection('zone')));
+  assert.deepEqual(counts, [undefined, 60]);
+  for (const [request, body, reached] of [
+    [`POST /pillars/${pid}/rename`, { name: `${PREFIX}zone/newer` }, 60],
+    [`POST /pillars/${pid}/move`, onHost('zone-100'), 1],
+  ] as const)
+    assert.deepEqual((await describe(request, body)).counts, [undefined, reached]);
+  const rival = await describe('POST /pillars', draft('zone/newer', inCollection('zone')));
+  assert.deepEqual(rival.counts, [59, 59]);
+  assert.deepEqual((await describe(`DELETE /pillars/${rival.pid}`)).counts, [undefined, 59]);
+});
+
+test("a large audience is summed up from its possible users, its overrides and one other minion of each master", async () => {
+  const ids = Array.from({ length: 450 }, (_, i) => `farm-${100 + i}`);
+  await sendOk(admin, 'POST /masters', { id: 'm2', envs: ['lab'] });
+  for (const id of ['farm', 'barn']) await sendOk(admin, 'POST /collections', { id, name: id });
+  const minions = [
+    ...ids.map((id) => ({ master: 'm1', id, collections: id < 'farm-547' ? ['farm'] : ['farm', 'barn'] })),
+    ...['far-1', 'far-2'].map((id) => ({ master: 'm2', id, collections: ['farm'] })),
+  ];
+  const records = minions.map((minion) => ({ kind: 'minion', ...minion }));
+  assert.equal((await sendLines('/import', records)).status, 200);
   const [pillar] = await store.pickPillars({ pid: [await create('farm/key', inCollection('farm'))] });
   assert.ok(pillar);
-  await voidSecretUses(store, await readClock(store));
-  for (const id of ids.slice(200, 208)) await compile(id);
-  await compile('farm-309', 'farm/key');
-  const { watched, read } = watchUseReads();
-  const deps = { store: watched, references: createReferenceCache(store), canRead: () => true };
+  await compileAll(minions, []);
+  await compile('farm-540', 'farm/key');
+  const read = new Set<string>();
+  const openView = async () => {
+    const view = await store.openView();
+    const pickPillars: typeof view.pickPillars = (selector) => {
+      for (const scope of 'pillarenv' in selector ? selector.pillarenv : [])
+        if (scope.startsWith('minion_id:')) read.add(scope);
+      return view.pickPillars(selector);
+    };
+    return { ...view, pickPillars };
+  };
   const recipients = await createPillarRecipientReader(store, pillar);
-  const { summary } = await readLookupReach(deps, pillar, recipients, { after: undefined, limit: 1 });
-  assert.deepEqual([summary?.reached, summary?.minions, summary?.assumed_users], [210, ['m1/farm-309'], 201]);
-  assert.deepEqual(read.slice(200), ['farm-308', 'farm-309']);
+  const summarize = async (limit: number, canRead = (_: Place) => true) => {
+    read.clear();
+    const deps = { store: { ...store, openView }, references: createReferenceCache(store), canRead };
+    return (await readLookupReach(deps, pillar, recipients, { after: undefined, limit })).summary;
+  };
+  const assertSummary = async (reached: number, beyondFirstPage: number) => {
+    const summary = await summarize(1);
+    assert.deepEqual([summary?.reached, summary?.minions], [reached, ['m1/farm-540']]);
+    assert.equal(read.size, KEYS_PER_QUERY + beyondFirstPage);
+    assert.deepEqual(summary, await summarize(ids.length * 2));
+    const canRead = (place: Place) => !('tgtId' in place && place.tgtId?.startsWith('farm-3'));
+    assert.deepEqual(await summarize(1, canRead), await summarize(ids.length * 2, canRead));
+  };
+  await assertSummary(452, 2);
+  await create('farm/key', inCollection('barn'));
+  await create('farm/key', onHost('farm-500'));
+  await assertSummary(448, 6);
+  await create('farm/key', { tgt_type: 'root' });
+  await assertSummary(448, 252);
 });
 
 test("a protection holds a change to an environment's value, and to its master's environments", async () => {

@@ -144,7 +144,7 @@ export const zWriteOutcome = z.strictObject({
    * For a lookup secret: who gets it after the write or, if it was deleted, before. Omitted if counting takes too long.
    * Without `reached`, `envs` covers only its users and the first 50 minions.
    */
-  lookup: zLookupAudience.partial({ reached: true }).optional(),
+  lookup: zLookupAudience.optional(),
   /** Set if the pillar now differs from a repository's files. Callers with scoped roles don't get its ID. */
   repository: z.strictObject({ id: z.string().optional() }).optional(),
   warnings: z.array(z.string()),

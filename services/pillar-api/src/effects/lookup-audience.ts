@@ -3,18 +3,28 @@
 import {
   getLookupName,
   isServiceMember,
+  LOOKUP_PILLAR_PREFIX,
   type Lookup,
   type LookupAudience,
+  minionEnv,
   minionTarget,
   type Place,
 } from '@colonnade/contracts';
-import type { EstateStore, EstateView, PillarDraft, PillarRecord } from '@colonnade/estate-store';
+import {
+  type BatchLookups,
+  type EstateStore,
+  type EstateView,
+  type PillarDraft,
+  type PillarRecord,
+  splitMinionKey,
+} from '@colonnade/estate-store';
 import { BASE_ENV, toLayeredPillarKeys } from '@colonnade/merge';
 import { formatMinionKey, type ReachedMinion, type ReachReader } from '../minions/reach.ts';
 import { createMinionLookupReader, readPossibleUsers, type SecretUseStore } from '../minions/secret-use.ts';
+import { findAffectedCollections, streamAffectedMinions, streamDirectlyAffectedMinions } from './affected-minions.ts';
 import { resolveLookupInScopes } from './environment-lookups.ts';
 import { type RecordDiff, readRecordDiff } from './estate-diff.ts';
-import { KEYS_PER_QUERY } from './key-batches.ts';
+import { batchKeys, KEYS_PER_QUERY } from './key-batches.ts';
 import { createLookupScopeReader, type LookupContext } from './lookup-scopes.ts';
 import type { ReferenceCache } from './reference-cache.ts';
 import { buildReferenceGraph, findReachableNames, type ReferenceGraph } from './reference-graph.ts';
@@ -33,6 +43,33 @@ type AudienceDeps = {
   /** Other minions aren't counted, and other pillars override nothing. */
   canRead(place: Place): boolean;
 };
+
+/**
+ * Finds the other scopes that have a pillar which a lookup of these values may draw on. Minions without any of them get
+ * the same answer as the rest of their master's.
+ * @param values of one lookup secret
+ * @param replaced the stored pillars that the values replace
+ * @returns undefined if they are not known, because only lookup secrets have an index by name
+ */
+export async function findRivalScopes(
+  store: Pick<BatchLookups, 'pickPillars'>,
+  graph: ReferenceGraph,
+  values: readonly PillarDraft[],
+  replaced: readonly PillarDraft[],
+): Promise<Set<string> | undefined> {
+  const graphs = [graph, buildReferenceGraph(values)];
+  const valueNames = values.map(({ name }) => name);
+  const names = [...findReachableNames(graphs, 'targets', valueNames)];
+  if (!names.every(getLookupName)) return undefined;
+  const scopes = new Set(values.map(({ pillarenv }) => pillarenv));
+  for (const name of names) {
+    const range = { from: name, upTo: name, begins: LOOKUP_PILLAR_PREFIX };
+    for (const pillar of await store.pickPillars({ tgtType: ['root', 'collection', 'minion'], name: range }))
+      if (!replaced.some(({ pid }) => pid === pillar.pid)) scopes.add(pillar.pillarenv);
+  }
+  scopes.delete(values[0]?.pillarenv ?? '');
+  return scopes;
+}
 
 /** @param values of one lookup secret. A minion counts if it gets any of them */
 export function createLookupAudienceReader(
@@ -84,13 +121,8 @@ export function createLookupAudienceReader(
     return new Map(wanted.map((minion, i) => [formatMinionKey(minion), uses[i]]));
   }
 
-  return {
-    /** Lists the minions that may use the value, if they have it, as `master/id`. */
-    async listPossibleUsers(collections: readonly string[] | undefined): Promise<string[]> {
-      return [...(await readPossibleUsers(store, dependentNames, collections))];
-    },
-    /** Counts those of the minions that can look the value up, and returns their use by `master/id`. */
-    async add(minions: readonly MinionMemberships[]): Promise<Map<string, Use>> {
+  /** Counts those of the minions that can look the value up, and returns their use by `master/id`. */
+  async function add(minions: readonly MinionMemberships[]): Promise<Map<string, Use>> {
       const members = minions
         .filter(({ master, id }) => !isServiceMember({ master }) && canRead(minionTarget(id, master)))
         .map((minion) => ({
@@ -113,6 +145,51 @@ export function createLookupAudienceReader(
         for (const env of listEnvs(context)) envs.add(env);
       }
       return useByKey;
+  }
+
+  /**
+   * Picks the minions that must be read: the possible users, those with a rival scope, and one more of each master.
+   * @returns for each key, the number of unread minions that it stands for, or undefined if all must be read
+   */
+  async function pickRepresentatives(scopes: readonly string[]): Promise<Map<string, number> | undefined> {
+    const reach = findAffectedCollections(diff, scopes);
+    if (reach !== 'all' && reach.size === 0) return undefined;
+    const rivals = await findRivalScopes(view, graph, values, diff.pillars.removed);
+    const rivalReach = rivals && findAffectedCollections(diff, rivals);
+    if (rivals === undefined || rivalReach === undefined || rivalReach === 'all') return undefined;
+    const collections = reach === 'all' ? undefined : [...reach];
+    possibleUsers = await readPossibleUsers(store, dependentNames, collections);
+    const rivalMembers = rivalReach.size === 0 ? [] : await view.pickMinionKeys({ collections: [...rivalReach] });
+    const special = possibleUsers.union(new Set(rivalMembers));
+    const picked = new Map<string, number>();
+    const firstByMaster = new Map<string, string>();
+    for await (const keys of batchKeys(await view.pickMinionKeys({ collections })))
+      for (const key of keys) {
+        const { master, id } = splitMinionKey(key);
+        const target = minionTarget(id, master);
+        if (!canRead(target)) continue;
+        const isSpecial = special.has(key) || rivals.has(target.pillarenv);
+        const representative = isSpecial ? key : firstByMaster.getOrInsert(master, key);
+        picked.set(representative, (picked.get(representative) ?? -1) + 1);
+      }
+    return picked;
+  }
+
+  return {
+    add,
+    /** Counts all minions that have the values' scope. Use it instead of `add`. */
+    async addAll(signal?: AbortSignal): Promise<void> {
+      const scopes = values.map(({ pillarenv }) => pillarenv);
+      const picked = await pickRepresentatives(scopes);
+      const pickedScopes = Array.from(picked?.keys() ?? [], splitMinionKey).map(({ master, id }) => minionEnv(id, master));
+      const pages = picked
+        ? streamDirectlyAffectedMinions(view, diff, pickedScopes)
+        : streamAffectedMinions(view, diff, scopes);
+      for await (const page of pages) {
+        signal?.throwIfAborted();
+        const uses = await add(page.map(({ minion }) => minion));
+        for (const key of uses.keys()) total += picked?.get(key) ?? 0;
+      }
     },
     result: (): LookupAudience => ({
       envs: [...envs]
@@ -147,7 +224,8 @@ export async function readLookupReach(
   const graph = await references();
   await using view = await store.openView();
   const diff = await readRecordDiff(view, []);
-  const audience = createLookupAudienceReader({ store, view, diff, graph, canRead }, [pillar]);
+  const createAudience = () => createLookupAudienceReader({ store, view, diff, graph, canRead }, [pillar]);
+  let audience = createAudience();
   const isFirst = page.after === undefined;
   const rows: (ReachedMinion & { use: Use })[] = [];
   let { after } = page;
@@ -159,7 +237,11 @@ export async function readLookupReach(
       if (use !== undefined && rows.length <= page.limit) rows.push({ ...row, use });
     }
     after = candidates.next;
-  } while (after !== undefined && (isFirst || rows.length <= page.limit));
+  } while (after !== undefined && rows.length <= page.limit);
+  if (isFirst && after !== undefined) {
+    audience = createAudience();
+    await audience.addAll();
+  }
   const last = rows.length > page.limit ? rows[page.limit - 1] : undefined;
   return {
     rows: rows.slice(0, page.limit),

@@ -9,21 +9,16 @@ import {
   SECRET_MASK,
   type WriteOutcome,
 } from '@colonnade/contracts';
-import { type EstateStore, type PillarDraft, splitMinionKey } from '@colonnade/estate-store';
+import type { EstateStore, PillarDraft } from '@colonnade/estate-store';
 import { isMapping, type Value } from '@colonnade/value';
 import { isGeneratedValueRotation } from '@colonnade/value/changes';
 import { findDifferences } from '@colonnade/value/diff';
 import { describeFieldPath, isMarker, listMarkers, valueToOutline } from '@colonnade/value/outline';
 import { createPermissionFilter } from '../auth/rights.ts';
-import {
-  findAffectedCollections,
-  streamAffectedMinions,
-  streamDirectlyAffectedMinions,
-} from '../effects/affected-minions.ts';
 import type { CollectionCoverageLookup } from '../effects/coverage.ts';
 import { findEffects } from '../effects/effects.ts';
 import { readRecordDiff } from '../effects/estate-diff.ts';
-import { createLookupAudienceReader } from '../effects/lookup-audience.ts';
+import { createLookupAudienceReader, findRivalScopes } from '../effects/lookup-audience.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { ChangeEvaluation, ChangeRequest, PillarRecordChange } from '../estate/pipeline-types.ts';
 import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
@@ -66,18 +61,14 @@ export async function describeWrite(
   const canReadEstate = actor.request?.principal.access.estateWide.has('estate:read') === true;
   const viewer = getTeamViewer(change);
   const showsMinions = canReadEstate || viewer !== undefined;
-  // Replacing a lookup secret must not cost more in a larger fleet. A sample stands for the minions that don't use it.
-  const isReplacedSecret =
-    (verb === 'changed' || verb === 'rotated') &&
-    [before, after].every((side) => side !== undefined && isLookupSecret(side));
-  const sample = isReplacedSecret && canReadEstate ? await sampleMinions(deps.store, pillar) : [];
-  const bystanders = sample.length === SAMPLE_SIZE ? sample : undefined;
+  const valueChanges = [pillarChange, ...otherChanges];
+  const values = valueChanges.flatMap((value) => value.after ?? value.before ?? []);
   // The comparison identifies a generated value by its recipe, so it would miss a rotation.
   const isCounted =
     showsMinions &&
     !actor.omitsAffected &&
     !isGeneratedValueRotation(getOutline(before), getOutline(after)) &&
-    bystanders === undefined;
+    !(canReadEstate && (await isAudienceEnough(deps, valueChanges, values)));
   const deadline = AbortSignal.timeout(COUNT_TIMEOUT_MS);
   const fullCount = isCounted
     ? await countMinions(deps, mutations, viewer, AbortSignal.timeout(COUNT_TIMEOUT_MS - SAMPLE_RESERVE_MS))
@@ -86,10 +77,9 @@ export async function describeWrite(
   const comparison = isSampled
     ? await countMinions(deps, mutations, viewer, deadline, () => sampleMinions(deps.store, after))
     : fullCount;
-  const values = [pillarChange, ...otherChanges].flatMap((value) => value.after ?? value.before ?? []);
   const lookup =
     isLookupSecret(pillar) && !actor.omitsAffected
-      ? await countAudience(deps, change, values, after === undefined ? [] : mutations, deadline, bystanders)
+      ? await countAudience(deps, change, values, after === undefined ? [] : mutations, deadline)
       : undefined;
   return {
     verb,
@@ -178,16 +168,31 @@ async function countMinions(
 }
 
 /**
- * Like `countMinions`, this never stops the write.
- * @param bystanders the scopes of the only minions to read besides the possible users
+ * Whether a change to a lookup secret in a large scope needs no comparison of all its minions. The audience has their
+ * number, and only a value that meets another scope's can deserve a warning that a sample would miss.
  */
+async function isAudienceEnough(
+  { store, references }: Deps,
+  changes: readonly PillarRecordChange[],
+  values: readonly PillarDraft[],
+): Promise<boolean> {
+  const sides = changes.flatMap(({ before, after }) => [before, after]).filter((side) => side !== undefined);
+  if (!sides.every(isLookupSecret)) return false;
+  const byScope = new Map(sides.map((side) => [side.pillarenv, side]));
+  const samples = await Array.fromAsync(byScope.values(), (side) => sampleMinions(store, side));
+  if (samples.every(({ length }) => length < SAMPLE_SIZE)) return false;
+  if (changes.every((change) => ['changed', 'rotated', 'deleted'].includes(classifyWrite(change)))) return true;
+  const replaced = changes.flatMap(({ before }) => before ?? []);
+  return (await findRivalScopes(store, await references(), values, replaced))?.size === 0;
+}
+
+/** Like `countMinions`, this never stops the write. */
 async function countAudience(
   { store, references, logFailure }: Deps,
   { actor }: ChangeRequest,
   values: readonly PillarDraft[],
   mutations: ChangeEvaluation['mutations'],
   signal: AbortSignal,
-  bystanders: readonly string[] | undefined,
 ): Promise<WriteOutcome['lookup']> {
   if (actor.request === undefined) return undefined;
   try {
@@ -196,19 +201,8 @@ async function countAudience(
     await using view = await store.openView();
     const diff = await readRecordDiff(view, mutations);
     const audience = createLookupAudienceReader({ store, view, diff, graph, canRead }, values);
-    const scopes = values.map(({ pillarenv }) => pillarenv);
-    const reach = findAffectedCollections(diff, scopes);
-    const userKeys =
-      bystanders && (await audience.listPossibleUsers(reach === 'all' ? undefined : [...reach]));
-    const userScopes = (userKeys ?? []).map(splitMinionKey).map(({ master, id }) => minionEnv(id, master));
-    const pages = bystanders
-      ? streamDirectlyAffectedMinions(view, diff, [...bystanders, ...userScopes])
-      : streamAffectedMinions(view, diff, scopes, reach);
-    for await (const page of pages) {
-      signal.throwIfAborted();
-      await audience.add(page.map(({ minion }) => minion));
-    }
-    return { ...audience.result(), ...(bystanders && { reached: undefined }) };
+    await audience.addAll(signal);
+    return audience.result();
   } catch (error) {
     if (!signal.aborted) logFailure(error);
     return undefined;
