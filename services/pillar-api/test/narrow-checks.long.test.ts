@@ -288,7 +288,7 @@ test('the narrow checks find exactly what the full ones do, while another proces
     const listGains = async (candidate: typeof change) =>
       (await Array.fromAsync(findMinionsGainingRecipes(view, candidate), toJson)).sort();
     const gains = await listGains(change);
-    assert.deepEqual(gains, await listGains({ ...change, movesScopes: true, movedCollections: 'all' }));
+    assert.deepEqual(gains, await listGains({ ...change, movesScopes: true, envMasters: ['m'] }));
 
     if (mutations.every(({ kind }) => kind.startsWith('pillar.'))) {
       const collections = await store.listCollections();
@@ -372,7 +372,16 @@ async function measureReads(roles: number): Promise<Record<string, number>> {
       }),
     ]);
   }
-  await estate.write([putProtection('all')]);
+  const putSmallMaster = (envs: readonly string[], expect?: 'absent'): Mutation => {
+    return { kind: 'master.put', expect, record: { id: 'n', envs, tokenIds: [], onUnknownMinion: 'refuse' } };
+  };
+  const smallMinion = { master: 'n', id: 'a', collections: ['role0'], registeredBy: 'ann' };
+  await estate.write([
+    putProtection('all'),
+    putSmallMaster([], 'absent'),
+    { kind: 'minion.put', expect: 'absent', record: smallMinion },
+    createPillar('dev', 'debug', 1),
+  ]);
   const tally = { rows: 0, seen: new WeakSet() };
   const store = countRows(estate.store, tally);
   const references = createReferenceCache(store);
@@ -392,7 +401,10 @@ async function measureReads(roles: number): Promise<Record<string, number>> {
     'health after a plain value in base': createHealthCheck(createPillar('base', 'motd', 1)),
     'health after an inventory': createHealthCheck(putInventory('a.1', {})),
     'health while a minion is broken': createHealthCheck(createPillar('a.0', 'own', 1)),
+    "a master's environments": () => describeEffects(store, references, [putSmallMaster(['dev'])]),
+    "health after a master's environments": createHealthCheck(putSmallMaster(['dev'])),
     'health after a new collection': createHealthCheck(putCollection('new', 'all', 'absent')),
+    'health after a moved collection': createHealthCheck(putCollection('role2', 'role1')),
   };
   await checkReferences();
   const counts: Record<string, number> = {};
@@ -402,14 +414,13 @@ async function measureReads(roles: number): Promise<Record<string, number>> {
     await run();
     counts[operationName] = tally.rows;
   }
-  // That change has the collections read again, but no minion.
-  return {
-    ...counts,
-    'health after a new collection': (counts['health after a new collection'] ?? 0) - roles,
-  };
+  // These changes have the collections read again, but no other minion.
+  for (const name of ['health after a new collection', 'health after a moved collection'])
+    counts[name] = (counts[name] ?? 0) - roles;
+  return counts;
 }
 
-test('a change to one collection or minion reads no more rows in a larger estate', async () => {
+test('a change to one collection, minion or master reads no more rows in a larger estate', async () => {
   const small = await measureReads(3);
   assert.ok(Object.values(small).every((rows) => rows > 0));
   assert.deepEqual(await measureReads(30), small);

@@ -136,14 +136,11 @@ export const zWriteOutcome = z.strictObject({
   /** The first ten differences, as outlines. Empty for a deletion and for a whole secret. */
   changes: z.array(z.strictObject({ path: z.string(), before: zValue.optional(), after: zValue.optional() })),
   changes_more: int(),
-  /** The minions whose pillar changes. Omitted for callers with scoped roles, and if counting takes too long. */
+  /** The minions whose pillar changes. Omitted for callers with scoped roles, if counting takes too long, and for most lookup secrets of large scopes. */
   affected: zEffectCollectionCoverage.extend({ count: int() }).optional(),
   /** For a team: the other minions that may change, in values that it may not read. Omitted if there are none. */
   withheld: int().optional(),
-  /**
-   * For a lookup secret: who gets it after the write or, if it was deleted, before. Omitted if counting takes too long.
-   * Without `reached`, `envs` covers only its users and the first 50 minions.
-   */
+  /** For a lookup secret: who gets it after the write or, if it was deleted, before. Omitted if counting takes too long. */
   lookup: zLookupAudience.optional(),
   /** Set if the pillar now differs from a repository's files. Callers with scoped roles don't get its ID. */
   repository: z.strictObject({ id: z.string().optional() }).optional(),

@@ -297,7 +297,8 @@ export function buildFutureMembers(
   ),
 ): ComparedMinion[] {
   const [before, after] = mapBeforeAfter(change.fleets, ({ collections }) => collections);
-  const reach = before === after ? findAffectedCollections(change, scopes) : 'all';
+  const keepsScopes = before === after && change.envMasters.length === 0;
+  const reach = keepsScopes ? findAffectedCollections(change, scopes) : 'all';
   const reachedIds = reach === 'all' ? after.keys() : reach;
   const memberships: string[][] = [[], ...Array.from(reachedIds, (id) => [id])];
   return memberships.map((collections) => {

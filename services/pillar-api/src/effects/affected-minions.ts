@@ -14,7 +14,7 @@ export type ComparedMinion = {
   collections: BeforeAfter<readonly string[]>;
 };
 
-/** The collections whose direct members a change can affect, besides the minions that it names. */
+/** The collections whose direct members a change can affect, besides the minions and masters that it names. */
 export type AffectedCollections = ReadonlySet<string> | 'all';
 
 /** @param scopes those whose contents change */
@@ -24,13 +24,13 @@ export function findAffectedCollections(
 ): AffectedCollections {
   const shared = filterSharedScopes(fleets, scopes);
   const changed = extractCollectionIds(shared);
-  if (movedCollections === 'all' || changed.length < shared.length) return 'all';
+  if (changed.length < shared.length) return 'all';
   const roots = [...changed, ...movedCollections];
   return fleets[0].withDescendants(roots).union(fleets[1].withDescendants(roots));
 }
 
 /**
- * Yields the minions that the change can affect, in pages. If it can affect a collection, they come in the store's order.
+ * Yields the minions that the change can affect, in pages. If it can affect a collection or a master, they come in the store's order.
  * @param scopes those whose contents change
  */
 export async function* streamAffectedMinions(
@@ -40,9 +40,11 @@ export async function* streamAffectedMinions(
   reach = findAffectedCollections(change, scopes),
 ): AsyncGenerator<ComparedMinion[]> {
   if (reach === 'all') return yield* appendCreatedMinions(view.pages('minions'), change);
-  if (reach.size === 0) return yield* streamDirectlyAffectedMinions(view, change, scopes);
-  const members = await view.pickMinionKeys({ collections: [...reach] });
-  const keys = sortInStoreOrder(new Set([...members, ...collectNamedKeys(change, scopes)]));
+  if (reach.size + change.envMasters.length === 0)
+    return yield* streamDirectlyAffectedMinions(view, change, scopes);
+  const members = reach.size === 0 ? [] : await view.pickMinionKeys({ collections: [...reach] });
+  const ofMasters = await readMinionKeysOfMasters(view, change.envMasters);
+  const keys = sortInStoreOrder(new Set([...members, ...ofMasters, ...collectNamedKeys(change, scopes)]));
   yield* appendCreatedMinions(readPages(view, keys), change);
 }
 
@@ -56,7 +58,7 @@ export async function* streamSelectedMinions(
   scopes: readonly string[],
   select: (collections: readonly string[] | undefined) => Promise<ReadonlySet<string>>,
 ): AsyncGenerator<ComparedMinion[]> {
-  const reach = findAffectedCollections(change, scopes);
+  const reach = change.envMasters.length > 0 ? 'all' : findAffectedCollections(change, scopes);
   if (reach !== 'all' && reach.size === 0) return yield* streamDirectlyAffectedMinions(view, change, scopes);
   const collections = reach === 'all' ? undefined : [...reach];
   let members = await select(collections);
@@ -76,6 +78,18 @@ export async function* streamDirectlyAffectedMinions(
     yield [...(await readMinions(view, keys))].flatMap(([key, stored]) =>
       toComparedMinion(key, stored, change),
     );
+}
+
+/** Returns `master/id` keys. */
+export async function readMinionKeysOfMasters(view: EstateView, masters: readonly string[]): Promise<string[]> {
+  const keys: string[] = [];
+  for (const master of masters)
+    for (let above: string | undefined = ''; above !== undefined;) {
+      const page: readonly MinionMemberships[] = await view.pickMinionRange(master, { above }, KEYS_PER_QUERY);
+      keys.push(...page.map(formatMinionKey));
+      above = page[KEYS_PER_QUERY - 1]?.id;
+    }
+  return keys;
 }
 
 function collectNamedKeys(change: RecordDiff, scopes: Iterable<string>): Set<string> {

@@ -32,7 +32,7 @@ export function planComparison(request: ComparisonRequest): ComparisonPlan | und
   const { change, graphs, options, schemaChange, watcher, viewer } = request;
   const { firstBroken = false, againstEmpty = false, onlyViolations = false } = options;
   const onlyBroken = watcher === undefined && (firstBroken || againstEmpty || onlyViolations);
-  const changesEnvs = change.movedCollections === 'all' || new Set(change.getMasters('')).size > 1;
+  const changesEnvs = change.envMasters.length > 0 || new Set(change.getMasters('')).size > 1;
   const namesWithEnvs = changesEnvs ? graphs.flatMap(({ envValues }) => [...envValues.keys()]) : [];
   // A search lists all of its minions' names, so any other referrer belongs to other minions.
   const affected = [

@@ -43,8 +43,10 @@ export type EstateDiff = {
   grains: ReadonlyMap<string, ValueObject>;
   /** Whether a collection's ancestors or a master's environments change. */
   movesScopes: boolean;
-  /** The collections that get another parent or lose theirs, or `all` if a master's environments change. */
-  movedCollections: readonly string[] | 'all';
+  /** The collections that get another parent or lose theirs. */
+  movedCollections: readonly string[];
+  /** The masters that gain or lose an environment. */
+  envMasters: readonly string[];
   /** The names of changed pillars, and those in the scopes that minions join or leave. */
   names: readonly string[];
 };
@@ -99,7 +101,7 @@ export async function readEstateDiff(
     for await (const pillarenv of batchKeys(scopes))
       for (const name of listAffectedNames(await view.pickPillars({ pillarenv }))) names.add(name);
   };
-  await addNamesIn(new Set([...branches, ...listChangedEnvs(fleets)]));
+  await addNamesIn(new Set([...branches, ...[...findChangedEnvs(fleets).values()].flat()]));
   // A strategy matters only for a name with several layers, and at most one of those is a minion's own.
   if (names.has(EVERY_NAME)) await addNamesIn(collectSharedScopes(fleets));
   if (grains.size > 0) names.add(GRAINS_TARGET);
@@ -124,7 +126,7 @@ export async function readRecordDiff(
     mutations.flatMap((mutation) => getMutatedMinionKey(mutation) ?? []),
   );
   const moved = listMovedCollections(mutations, fleet);
-  const envs = listChangedEnvs(fleets);
+  const envMasters = [...findChangedEnvs(fleets).keys()];
   const inventories = mutations.flatMap((mutation) =>
     mutation.kind === 'inventory.put' ? mutation.record : [],
   );
@@ -137,8 +139,9 @@ export async function readRecordDiff(
     grains: new Map(
       inventories.map((inventory) => [formatMinionKey(inventory), getInventoryGrains(inventory)]),
     ),
-    movesScopes: moved.length + envs.length > 0,
-    movedCollections: envs.length > 0 ? 'all' : moved,
+    movesScopes: moved.length + envMasters.length > 0,
+    movedCollections: moved,
+    envMasters,
   };
 }
 
@@ -153,10 +156,13 @@ export function listMovedCollections(
   });
 }
 
-function listChangedEnvs([before, after]: EstateDiff['fleets']): string[] {
-  return [...before.envs].flatMap(([id, masterEnvs]) => [
-    ...new Set(masterEnvs).symmetricDifference(new Set(after.envs.get(id))),
+/** Returns the environments that masters gain or lose, by master. */
+function findChangedEnvs([before, after]: EstateDiff['fleets']): Map<string, string[]> {
+  const changes = Array.from(before.envs, ([id, envs]): [string, string[]] => [
+    id,
+    [...new Set(envs).symmetricDifference(new Set(after.envs.get(id)))],
   ]);
+  return new Map(changes.filter(([, envs]) => envs.length > 0));
 }
 
 function findReencrypted(mutations: readonly Mutation[], { removed, added }: PillarChanges) {

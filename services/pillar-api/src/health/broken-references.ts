@@ -1,4 +1,4 @@
-import { type Effects, MERGE_OPTIONS_PILLAR, minionEnv } from '@colonnade/contracts';
+import { collectionEnv, type Effects, MERGE_OPTIONS_PILLAR, minionEnv } from '@colonnade/contracts';
 import {
   type ChangeKey,
   type Clock,
@@ -9,6 +9,7 @@ import {
 } from '@colonnade/estate-store';
 import { buildBrokenReferencesFinding, type HealthFinding } from '@colonnade/health';
 import { coalesceCalls } from '@colonnade/service-kit';
+import { readMinionKeysOfMasters } from '../effects/affected-minions.ts';
 import { type BeforeAfter, mapBeforeAfter } from '../effects/before-after.ts';
 import { describeBrokenReferences } from '../effects/describe.ts';
 import { findBrokenReferences } from '../effects/effects.ts';
@@ -47,15 +48,16 @@ export function createBrokenReferenceCheck(
     await using view = await store.openView();
     const estate = await readEstateDiff(view, []);
     const [fleet] = estate.fleets;
-    const isPartial = previous !== undefined && keys !== undefined && hasSameScopes(previous.fleet, fleet);
+    const isPartial = previous !== undefined && keys !== undefined;
     const roots = await readRoots(view, collectSharedScopes(estate.fleets, []));
     const graph = await references();
     // Compare all roots, because the view may include a write that is newer than the keys.
     const scopes = [
       ...(keys ?? []).flatMap(toChangedScopes).filter((scope) => !roots.has(scope)),
       ...[...roots.keys()].filter((scope) =>
-        canBreakReferences(graph, previous?.roots.get(scope), roots.get(scope)),
+        canBreakReferences(graph, previous?.roots.get(scope) ?? [], roots.get(scope) ?? []),
       ),
+      ...(isPartial ? await findRearrangedScopes(view, previous.fleet, fleet) : []),
     ];
     const broken: string[] = [];
     const effects = await findBrokenReferences(view, estate, graph, {
@@ -79,39 +81,52 @@ async function readRoots(view: EstateView, scopes: Iterable<string>): Promise<Re
   return roots;
 }
 
-/** Whether a scope has changed in a pillar that takes part in a reference. It may have, if a side is not known. */
+/** Whether a scope has changed in a pillar that takes part in a reference. */
 function canBreakReferences(
   { targets, referrers }: ReferenceGraph,
-  ...sides: BeforeAfter<readonly Version[] | undefined>
+  ...sides: BeforeAfter<readonly Version[]>
 ): boolean {
   const [before, after] = mapBeforeAfter(sides, (versions) =>
     versions
-      ?.filter(({ name }) => name === MERGE_OPTIONS_PILLAR || targets.has(name) || referrers.has(name))
+      .filter(({ name }) => name === MERGE_OPTIONS_PILLAR || targets.has(name) || referrers.has(name))
       .map(({ pid, tick }) => `${pid}@${tick}`)
       .sort()
       .join(),
   );
-  return before === undefined || before !== after;
+  return before !== after;
 }
 
-/** Whether every minion with the same memberships as before still has the same scopes. */
-function hasSameScopes(before: CollectionsAndEnvs, after: CollectionsAndEnvs): boolean {
-  if ([...before.envs].some(([id, envs]) => envs.join() !== (after.envs.get(id) ?? envs).join()))
-    return false;
-  if (before.collections === after.collections) return true;
-  return [...after.collections.values()].every((current) => {
+/** Returns the scopes of the collections and minions that have other scopes than before, despite the same memberships. */
+async function findRearrangedScopes(
+  view: EstateView,
+  before: CollectionsAndEnvs,
+  after: CollectionsAndEnvs,
+): Promise<string[]> {
+  const masters = [...before.envs].flatMap(([id, envs]) =>
+    envs.join() === (after.envs.get(id) ?? envs).join() ? [] : id,
+  );
+  const collections = before.collections === after.collections ? [] : [...after.collections.values()];
+  const moved = collections.filter((current) => {
     const { parentId, owner } = before.collections.get(current.id) ?? current;
-    return parentId === current.parentId && owner === current.owner;
+    return parentId !== current.parentId || owner !== current.owner;
   });
+  return [
+    ...moved.map(({ id, owner }) => collectionEnv(id, owner)),
+    ...(await readMinionKeysOfMasters(view, masters)).map(toMinionScope),
+  ];
 }
 
-/** Returns the scope of a changed pillar, minion or inventory. `hasSameScopes` covers the other keys. */
+/** Returns the scope of a changed pillar, minion or inventory. `findRearrangedScopes` covers the other keys. */
 function toChangedScopes(key: ChangeKey): string[] {
   const kind = key.slice(0, key.indexOf(':'));
   const rest = key.slice(key.indexOf(':') + 1);
   if (kind !== 'minion' && kind !== 'inventory') return kind === 'scope' ? [rest] : [];
-  const { master, id } = splitMinionKey(rest);
-  return [minionEnv(id, master)];
+  return [toMinionScope(rest)];
+}
+
+function toMinionScope(key: string): string {
+  const { master, id } = splitMinionKey(key);
+  return minionEnv(id, master);
 }
 
 function toFindings({ affected, broken }: Effects, scopes: readonly string[]): HealthFinding[] {
