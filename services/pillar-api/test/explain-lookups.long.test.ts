@@ -202,6 +202,12 @@ test("the secrets that a minion doesn't use take one line", async () => {
   );
   assert.match(await runCli('explain web-1 --name colonnade_secret/bulk/7'), /bulk\/7 .*may be looked up/u);
   assert.equal(all.keys.length, 27);
+
+  const wanted = findKey(all, 'colonnade_secret/bulk/7');
+  assert.deepEqual((await explain('lookup=bulk/7')).keys, [wanted, ...keys]);
+  assert.equal(JSON.parse(await runCli('explain web-1 --name bulk/7 --json')).keys.length, 3);
+  assert.match(await runCli('explain web-1 --name sandbox'), /sandbox fails in base: it has no shared value\s*$/u);
+  assert.match(await runCli('explain web-1 --name nothing'), /\(it does not get "nothing"\)\s*$/u);
 });
 
 test("a minion's changes can leave out the secrets that it neither looks up nor refers to", async () => {

@@ -78,7 +78,7 @@ export const explainCommand = defineCommand({
       values,
       at,
       layers: options.layers ? 'show' : undefined,
-      lookups: name === undefined ? undefined : 'all',
+      lookup: lookup?.name ?? options.name,
     } as const;
     const changes = file === undefined ? undefined : await readChanges(file);
     const collections = toOptionalList(collection);
@@ -153,7 +153,7 @@ export function formatExplanation(
     : `${minion_id} of ${master}, clock ${clockText}, pillarenv ${formatList(pillarenv.split(','), ',', 'scopes')}`;
   const lines = [
     ...formatExplainedKeys(matchingKeys, { showsLayers, omitsValues }),
-    ...formatLookupLines(explanation, isWanted),
+    ...formatFailingLookups(explanation, isWanted),
   ];
   const emptyMessage = nameFilter === undefined ? '(it gets no pillar)' : `(it does not get "${nameFilter}")`;
   const { withheld } = explanation;
@@ -167,6 +167,8 @@ export function formatExplanation(
     ruleCollections === undefined
       ? []
       : [`a member by rule of ${formatList(ruleCollections, ', ', 'collections')}`];
+  const omitted = nameFilter === undefined ? describeOmittedLookups(explanation.lookups) : undefined;
+  if (omitted !== undefined) lines.push(`${omitted} Ask for one with --name.`);
   const policies = nameFilter === undefined ? formatPolicyLines(explanation) : [];
   return [
     heading,
@@ -179,12 +181,8 @@ export function formatExplanation(
   ];
 }
 
-function formatLookupLines({ lookups }: Explanation, isWanted: (key: { name: string }) => boolean): string[] {
-  const omitted = describeOmittedLookups(lookups);
-  return [
-    ...(lookups?.failing ?? [])
-      .filter(isWanted)
-      .map(({ name, reason }) => `${formatReference(name)} fails in ${lookups?.env}: ${reason}`),
-    ...(omitted === undefined ? [] : [`${omitted} Ask for one with --name.`]),
-  ];
+function formatFailingLookups({ lookups }: Explanation, isWanted: (key: { name: string }) => boolean): string[] {
+  return (lookups?.failing ?? [])
+    .filter(isWanted)
+    .map(({ name, reason }) => `${formatReference(name)} fails in ${lookups?.env}: ${reason}`);
 }

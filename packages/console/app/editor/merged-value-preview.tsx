@@ -37,7 +37,7 @@ export function MergedValuePreview({
   const keyName = lookup ? toLookupPillarName({ name: lookup.name }) : name;
   const query = {
     ...minion,
-    ...(lookup && ({ lookups: 'all', pillarenv: lookup.env && `auto,${lookup.env}` } as const)),
+    ...(lookup && { lookup: lookup.name, pillarenv: lookup.env && `auto,${lookup.env}` }),
   };
   const findKey = ({ keys }: ExplainResponse) => keys.find((key) => key.name === keyName);
   const current = useLoad((signal) => callApi('GET /explain', { query, signal }), []);

@@ -27,6 +27,7 @@ const zExplainRequest = z.strictObject({
   values: z.enum(['show', 'omit'], 'must be "show" or "omit"').optional(),
   layers: z.enum(['show', 'omit'], 'must be "show" or "omit"').optional(),
   lookups: z.enum(['used', 'all'], 'must be "used" or "all"').optional(),
+  lookup: z.string().max(1024, 'is too long').optional(),
 });
 
 export const zExplainQuery = zExplainRequest.extend({
@@ -240,6 +241,7 @@ export const EXPLAIN_OPERATIONS = [
       pillarenv:
         "Comma-separated environments. Default: `auto`, which means `base` and the minion's collections. Lookup secrets get the values of the last plain environment.",
       lookups: "`all`: include the lookup secrets that the minion doesn't use, instead of counting them.",
+      lookup: "A lookup secret to include even if the minion doesn't use it, such as `db/password`.",
     },
     example: { query: { master: 'salt-west', minion_id: 'web-1.example' } },
     moreExamples: [{ query: { master: 'salt-west', minion_id: 'web-1.example', at: '1' } }],
@@ -259,6 +261,7 @@ export const EXPLAIN_OPERATIONS = [
       minion_id: 'The minion to explain.',
       pillarenv: 'As in `GET /explain`.',
       lookups: 'As in `GET /explain`.',
+      lookup: 'As in `GET /explain`.',
       collections: "Collections to use instead of the minion's current ones.",
       moved:
         'Previews moving `collection_id` under `parent_id` (`null` for the top level). Cannot be combined with `at`, `collections` or `with_rules`.',

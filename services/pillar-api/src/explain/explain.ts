@@ -45,8 +45,8 @@ type Deps = {
   guard?: ExplainGuard | undefined;
   /** The Salt environment of the file whose lookups to show. Default: `base`. */
   lookupEnv?: string;
-  /** Set if the caller passes the result to `omitUnusedLookups`. */
-  omitsUnused?: boolean;
+  /** Set if the caller passes the result to `omitUnusedLookups`: the secrets that it wants in any case. */
+  wantedLookups?: readonly string[] | undefined;
 };
 /** Resolves a preview's changes against the pillars as they were at the moment being explained. */
 type ResolveChanges = (find: FindPillar) => Promise<readonly ResolvedPreviewChange[]>;
@@ -139,7 +139,7 @@ export async function explainPastPillar(
 }
 
 async function withMerges(
-  { store, guard, lookupEnv: env = BASE_ENV, omitsUnused }: Deps,
+  { store, guard, lookupEnv: env = BASE_ENV, wantedLookups }: Deps,
   stored: ExplainResponse,
   changes: readonly ResolvedPreviewChange[],
   request: ExplainRequest,
@@ -158,7 +158,7 @@ async function withMerges(
       async (layered) => {
         // A team's mask decides how many secrets are left, and so whether they are listed.
         if (guard) return listUnreadableNames(explanation, guard);
-        return omitsUnused ? await predictOmittedLookups(store, explanation, layered) : new Set();
+        return wantedLookups ? await predictOmittedLookups(store, explanation, layered, wantedLookups) : new Set();
       },
     );
     const masked = guard ? await maskExplanation(store, merged, changes, guard) : merged;

@@ -11,17 +11,22 @@ type Key = ExplainResponse['keys'][number];
 /** If the minion's use is unknown, this many secrets are still listed. */
 const MAX_UNKNOWN_LISTED = 20;
 
-/** Counts the lookup secrets that the minion doesn't use, instead of listing them. */
+/**
+ * Counts the lookup secrets that the minion doesn't use, instead of listing them.
+ * @param wanted the names of secrets to list in any case
+ */
 export async function omitUnusedLookups(
   store: Pick<EstateStore, 'getSecretUses'>,
   explanation: ExplainResponse,
+  wanted: readonly string[],
 ): Promise<ExplainResponse> {
   const { master, minion_id: id, lookups, at } = explanation;
   if (lookups === undefined) return explanation;
   const [use] = await store.getSecretUses([{ master, id }]);
   // The record has no history.
   const isKnown = at === undefined && !usesEverything(use);
-  const neededNames = findNeededNames(explanation.keys, use?.lookups.map(({ name }) => name) ?? []);
+  const usedNames = use?.lookups.map(({ name }) => name) ?? [];
+  const neededNames = findNeededNames(explanation.keys, [...usedNames, ...wanted]);
   const keys = explanation.keys.filter(({ name }) => neededNames.has(name));
   const failing = lookups.failing.filter(({ name }) => neededNames.has(name));
   const omitted = explanation.keys.length - keys.length + lookups.failing.length - failing.length;
@@ -34,6 +39,7 @@ export async function predictOmittedLookups(
   store: Pick<EstateStore, 'getSecretUses'>,
   { master, minion_id: id, keys }: ExplainResponse,
   layered: ReadonlyMap<string, LayeredPillarKey>,
+  wanted: readonly string[],
 ): Promise<Set<string>> {
   if (keys.length <= MAX_UNKNOWN_LISTED) return new Set();
   const isOmittable = (key: Key) => {
@@ -49,6 +55,7 @@ export async function predictOmittedLookups(
   const bySharedName = Map.groupBy(keys, ({ name }) => toSharedName(name));
   const neededNames = new Set([
     ...(use?.lookups ?? []).map(({ name }) => toLookupPillarName({ name })),
+    ...wanted.map((name) => toLookupPillarName({ name })),
     ...keys.filter((key) => !isOmittable(key)).map(({ name }) => toSharedName(name)),
   ]);
   // The loop also visits the names that it adds.

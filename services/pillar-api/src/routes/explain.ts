@@ -31,7 +31,8 @@ const EMPTY_MEMBERSHIPS: PastMemberships = { collections: [], tree: [] };
  */
 export function explainRoutes({ estate, bus, kms }: RouteDeps): readonly Route[] {
   const respond = async (query: ExplainQuery, explanation: ExplainResponse) => {
-    const shown = query.lookups === 'all' ? explanation : await omitUnusedLookups(estate.store, explanation);
+    const wanted = listWantedLookups(query);
+    const shown = wanted ? await omitUnusedLookups(estate.store, explanation, wanted) : explanation;
     const body = withPolicyOrder(shown, toExplainRequest(query));
     return {
       body:
@@ -46,7 +47,7 @@ export function explainRoutes({ estate, bus, kms }: RouteDeps): readonly Route[]
         bus,
         call,
         guard: await createExplainGuard(estate.store, principal, query),
-        omitsUnused: query.lookups !== 'all',
+        wantedLookups: listWantedLookups(query),
       };
       const moment = at !== undefined && /^\d+$/u.test(at) ? Number(at) : at;
       const explanation = await explainAt(deps, toExplainRequest(query), async () => [], moment);
@@ -60,7 +61,7 @@ export function explainRoutes({ estate, bus, kms }: RouteDeps): readonly Route[]
       if (moved && (at !== undefined || collections || withRules))
         throw createFieldError('moved', 'cannot be combined with at, collections or with_rules');
       const guard = await createExplainGuard(estate.store, principal, rest);
-      const deps = { store: estate.store, bus, call, guard, omitsUnused: rest.lookups !== 'all' };
+      const deps = { store: estate.store, bus, call, guard, wantedLookups: listWantedLookups(rest) };
       const movedIds = moved ? [moved.collection_id, moved.parent_id ?? []].flat() : [];
       await guard?.requirePreview(changes, [...(collections ?? []), ...movedIds]);
       const viewer = guard && principal.access;
@@ -146,7 +147,14 @@ type ExplainQuery = {
   layers?: 'show' | 'omit' | undefined;
   values?: 'show' | 'omit' | undefined;
   lookups?: 'used' | 'all' | undefined;
+  lookup?: string | undefined;
 };
+
+/** Returns the secrets to list even if the minion doesn't use them, or undefined for all of them. */
+function listWantedLookups({ lookups, lookup }: ExplainQuery): string[] | undefined {
+  if (lookups === 'all') return undefined;
+  return lookup === undefined ? [] : [lookup];
+}
 
 function toExplainRequest({ master, minion_id, pillarenv = 'auto', values }: ExplainQuery) {
   return { master, minion_id, pillarenv, omit_values: values === 'omit' };
