@@ -65,7 +65,7 @@ export async function planProposal(
   if (text === undefined || proposal.expiresAtMs <= Date.now()) throw createNotOpenError(proposal);
   const stored = await withAutoRegisteredMinions(
     store,
-    await withAuthorityScopes(store, parseProposedWrite<ProposalContent>(text)),
+    await withAuthorityScopes(deps, parseProposedWrite<ProposalContent>(text)),
   );
   const freshness = await compareWithCurrent(store, proposal, stored);
   const buildOutdatedPlan = async (reason: string): Promise<PlannedProposal> => {
@@ -156,13 +156,10 @@ function findSizeRefusal({ pathCount }: ProtectedMinionEffects): ColonnadeError 
 }
 
 /** Looks up the scopes again, because protected minions may have started using a CA since its rotation was proposed. */
-async function withAuthorityScopes(
-  store: Estate['store'],
-  content: ProposalContent,
-): Promise<ProposalContent> {
+async function withAuthorityScopes(deps: Deps, content: ProposalContent): Promise<ProposalContent> {
   const mutations = content.mutations.map(async (mutation) =>
     mutation.kind === 'authority.rotate'
-      ? { ...mutation, scopes: await findScopesUsingAuthority(store, mutation.id) }
+      ? { ...mutation, scopes: await findScopesUsingAuthority(deps, mutation.id) }
       : mutation,
   );
   return { ...content, mutations: await Promise.all(mutations) };

@@ -6,7 +6,9 @@ import {
   toLookupPillarName,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
+import { isMapping } from '@colonnade/value';
 import {
+  getMarkerContent,
   isGeneratedPillarName,
   isGrainReference,
   listMarkerReferences,
@@ -26,6 +28,8 @@ export type ReferenceGraph = {
   envValues: Edges;
   /** The number of `per: minion` recipes that each pillar has, or last had, keyed by scope and name. */
   recipes: Map<string, number>;
+  /** The CAs that a recipe names, or once named. */
+  authorities: Set<string>;
 };
 
 /** The target of every reference to a grain. No pillar has a tab in its name. */
@@ -38,6 +42,7 @@ export function createReferenceGraph(): ReferenceGraph {
     lookupValues: new Set(),
     envValues: new Map(),
     recipes: new Map(),
+    authorities: new Set(),
   };
 }
 
@@ -67,7 +72,7 @@ export function findReferenceTargets({ value }: Pick<Pillar, 'value'>): string[]
  * error is reported.
  */
 export function addPillarToGraph(graph: ReferenceGraph, pillar: Pillar): void {
-  const { targets, referrers, lookupValues, envValues, recipes } = graph;
+  const { targets, referrers, lookupValues, envValues, recipes, authorities } = graph;
   if (getLookupName(pillar.name) !== undefined) lookupValues.add(pillar.name);
   const sharedName = toSharedName(pillar.name);
   if (sharedName !== pillar.name) envValues.getOrInsert(sharedName, new Set()).add(pillar.name);
@@ -75,6 +80,10 @@ export function addPillarToGraph(graph: ReferenceGraph, pillar: Pillar): void {
   const outline = referencedNames && readOutline(pillar.value);
   const count = outline?.generated === false ? [...outline.refersTo].filter(isGeneratedPillarName).length : 0;
   if (count > 0) recipes.set(`${pillar.pillarenv}\n${pillar.name}`, count);
+  for (const { tag, marker } of listMarkers(outline?.value ?? null)) {
+    const recipe = tag === '!generate' ? getMarkerContent(marker) : null;
+    if (isMapping(recipe) && typeof recipe.ca === 'string') authorities.add(recipe.ca);
+  }
   for (const target of referencedNames ?? [pillar.name]) {
     targets.set(pillar.name, (targets.get(pillar.name) ?? new Set()).add(target));
     referrers.set(target, (referrers.get(target) ?? new Set()).add(pillar.name));

@@ -15,6 +15,8 @@ export type AuthorityRotationDeps = {
   estate: Estate;
   kms: KmsClient;
   generator: GeneratedValueScheduler;
+  /** `authorities` has at least the CAs that a stored recipe names. */
+  references(): Promise<{ authorities: ReadonlySet<string> }>;
   config: { requestBudgetMs: number };
 };
 
@@ -23,12 +25,13 @@ export type AuthorityRotationDeps = {
  * @throws ColonnadeError `not_found` | `conflict`
  */
 export async function requireRotatable(
-  { estate, kms, generator }: AuthorityRotationDeps,
+  { estate, kms, generator, references }: AuthorityRotationDeps,
   name: string,
   call: CallContext,
 ): Promise<number> {
   const authority = (await kms.listAuthorities(call)).find((candidate) => candidate.name === name);
   if (authority === undefined) throw new ColonnadeError('not_found', 'there is no such CA');
+  if (!(await references()).authorities.has(name)) return authority.step;
   const staleSlot = await findStaleCertificate(estate.store, authority);
   if (staleSlot === undefined) return authority.step;
   generator.requestFullPass();
@@ -41,19 +44,34 @@ export async function requireRotatable(
  * @throws ColonnadeError from crypto-kms
  */
 export async function rotateAuthority(
-  { kms, generator, config }: AuthorityRotationDeps,
+  deps: AuthorityRotationDeps,
   principal: Principal,
   current: { name: string; step: number },
   call: CallContext,
 ): Promise<CertificateAuthority> {
+  const { kms, config } = deps;
   // Restart the deadline, because in a large estate the preceding search can use it up.
   const next = await kms.rotateAuthority(principal, current, withNewDeadline(config.requestBudgetMs, call));
-  generator.requestFullPass();
+  await requestPassForAuthority(deps, current.name);
   return next;
 }
 
+/** Call this after a CA has changed. It never fails, and starts no pass for a CA that neither a recipe nor `health` names. */
+export async function requestPassForAuthority(
+  { generator, references }: AuthorityRotationDeps,
+  name: string,
+): Promise<void> {
+  const isReported = generator.getLastPass()?.authorities.some((authority) => authority.name === name);
+  const graph = await references().catch(() => undefined);
+  if (isReported || graph?.authorities.has(name) !== false) generator.requestFullPass();
+}
+
 /** Finds the pillarenvs that contain a certificate recipe for this CA. */
-export async function findScopesUsingAuthority(store: Estate['store'], name: string): Promise<string[]> {
+export async function findScopesUsingAuthority(
+  { estate: { store }, references }: Pick<AuthorityRotationDeps, 'estate' | 'references'>,
+  name: string,
+): Promise<string[]> {
+  if (!(await references()).authorities.has(name)) return [];
   const scopes = new Set<string>();
   for await (const pillar of iterateRows((page) => store.listOutlines(page)))
     if (listRecipeSources(pillar).some(({ recipe }) => recipe.type === 'certificate' && recipe.ca === name))

@@ -1,6 +1,7 @@
 import { type CertificateAuthority, ColonnadeError, toIsoTime } from '@colonnade/contracts';
 import {
   findScopesUsingAuthority,
+  requestPassForAuthority,
   requireRotatable,
   rotateAuthority,
 } from '../generated-values/rotate-authority.ts';
@@ -10,7 +11,7 @@ import type { RouteDeps } from './deps.ts';
 
 /** Routes for the certificate authorities in crypto-kms. Their keys never reach pillar-api. */
 export function authorityRoutes(deps: RouteDeps): readonly Route[] {
-  const { estate, kms, generator } = deps;
+  const { estate, kms } = deps;
   return [
     implement('POST /authorities', async ({ principal, body: { name, hosts = [], names = [] }, call }) => {
       if (hosts.length + names.length === 0)
@@ -22,7 +23,7 @@ export function authorityRoutes(deps: RouteDeps): readonly Route[] {
           },
         );
       const created = await kms.createAuthority(principal, { name, hosts, names }, call);
-      generator.requestFullPass();
+      await requestPassForAuthority(deps, name);
       return { body: toAuthorityView(created) };
     }),
     implement('GET /authorities', async ({ query, call }) => {
@@ -37,7 +38,7 @@ export function authorityRoutes(deps: RouteDeps): readonly Route[] {
       const step = await requireRotatable(deps, name, call);
       // Skip the write if nothing is protected, so that a change in crypto-kms does not advance the estate's clock.
       if (actor.way !== 'write' || (await estate.store.listProtections()).length > 0) {
-        const scopes = await findScopesUsingAuthority(estate.store, name);
+        const scopes = await findScopesUsingAuthority(deps, name);
         const mutations = [{ kind: 'authority.rotate', id: name, step, scopes }] as const;
         await estate.submit({ door: 'rotation', actor, mutations });
       }
