@@ -25,7 +25,7 @@ export async function* followLog(logPath: string, options: FollowOptions): Async
   const { last, follow, matches, signal } = options;
   let reader = await openLog(logPath);
   try {
-    const recentLines = last === 0 ? [] : await readLastLines(logPath, last, reader?.end ?? 0, matches);
+    const recentLines = last === 0 ? [] : await readLastLines(logPath, last, reader, matches);
     yield* recentLines;
     while (follow && !signal.aborted) {
       if (reader === undefined) {
@@ -48,38 +48,37 @@ export async function* followLog(logPath: string, options: FollowOptions): Async
   }
 }
 
-/**
- * Reads the parts, newest first, until there are enough lines. The part that is being written is read only up to `end`.
- */
+/** Reads the parts, newest first, until there are enough lines. `reader` has the part that is being written. */
 async function readLastLines(
   logPath: string,
   count: number,
-  end: number,
+  reader: LogReader | undefined,
   matches: (line: string) => boolean,
 ): Promise<string[]> {
   let lines: string[] = [];
-  const parts = await listLogSegments(logPath);
-  for (const [i, { log }] of parts.toReversed().entries()) {
-    if (log === undefined) continue;
+  for await (const line of reader?.readEarlierLines() ?? [])
+    if (matches(line) && lines.push(line) === count) break;
+  lines.reverse();
+  for (const { log } of (await listLogSegments(logPath)).toReversed()) {
+    if (lines.length === count) break;
+    if (log === undefined || log === logPath) continue;
+    // The log may have been rotated since it was opened.
+    if (reader !== undefined && (await stat(log).catch(() => undefined))?.ino === reader.inode) continue;
     const partLines: string[] = [];
-    let offset = 0;
     for await (const line of readLogLines(log)) {
-      offset += Buffer.byteLength(line) + 1;
-      if (i === 0 && offset > end) break;
       if (!matches(line)) continue;
       partLines.push(line);
       if (partLines.length > count) partLines.shift();
     }
     lines = [...partLines, ...lines].slice(-count);
-    if (lines.length === count) break;
   }
   return lines;
 }
 
 type LogReader = {
   inode: number;
-  /** The end offset of the last complete line when the file was opened. */
-  end: number;
+  /** Yields the lines that were complete when the file was opened, newest first. */
+  readEarlierLines(): AsyncGenerator<string>;
   readNewLines(): AsyncGenerator<string>;
   close(): Promise<void>;
 };
@@ -99,7 +98,7 @@ async function openLog(logPath: string, from?: number): Promise<LogReader | unde
   let position = end;
   return {
     inode,
-    end,
+    readEarlierLines: () => readLinesBackward(handle, end),
     async *readNewLines() {
       const { size: currentSize } = await handle.stat();
       // The writer has truncated lines that were not in the journal yet.
@@ -120,6 +119,24 @@ async function openLog(logPath: string, from?: number): Promise<LogReader | unde
     },
     close: () => handle.close(),
   };
+}
+
+/** @param end the offset after a newline */
+async function* readLinesBackward(handle: FileHandle, end: number): AsyncGenerator<string> {
+  const laterChunks: Buffer[] = [];
+  const takeLine = (start: Buffer) => Buffer.concat([start, ...laterChunks.splice(0)]).toString('utf8');
+  for (let offset = end - 1; offset > 0;) {
+    const length = Math.min(CHUNK_BYTES, offset);
+    offset -= length;
+    const { bytesRead, buffer } = await handle.read(Buffer.alloc(length), 0, length, offset);
+    let chunk = buffer.subarray(0, bytesRead);
+    for (let index = chunk.lastIndexOf(NEWLINE); index >= 0; index = chunk.lastIndexOf(NEWLINE)) {
+      yield takeLine(chunk.subarray(index + 1));
+      chunk = chunk.subarray(0, index);
+    }
+    laterChunks.unshift(chunk);
+  }
+  if (end > 0) yield takeLine(Buffer.alloc(0));
 }
 
 async function findLastLineEnd(handle: FileHandle, size: number): Promise<number> {
