@@ -206,7 +206,10 @@ test("the secrets that a minion doesn't use take one line", async () => {
   const wanted = findKey(all, 'colonnade_secret/bulk/7');
   assert.deepEqual((await explain('lookup=bulk/7')).keys, [wanted, ...keys]);
   assert.equal(JSON.parse(await runCli('explain web-1 --name bulk/7 --json')).keys.length, 3);
-  assert.match(await runCli('explain web-1 --name sandbox'), /sandbox fails in base: it has no shared value\s*$/u);
+  assert.match(
+    await runCli('explain web-1 --name sandbox'),
+    /sandbox fails in base: it has no shared value\s*$/u,
+  );
   assert.match(await runCli('explain web-1 --name nothing'), /\(it does not get "nothing"\)\s*$/u);
 });
 

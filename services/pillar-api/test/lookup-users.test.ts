@@ -403,7 +403,7 @@ test('a new, renamed, moved or deleted secret in a large scope is compared only 
   assert.deepEqual((await describe(`DELETE /pillars/${rival.pid}`)).counts, [undefined, 59]);
 });
 
-test("a large audience is summed up from its possible users, its overrides and one other minion of each master", async () => {
+test('a large audience is summed up from its possible users, its overrides and one other minion of each master', async () => {
   const ids = Array.from({ length: 450 }, (_, i) => `farm-${100 + i}`);
   await sendOk(admin, 'POST /masters', { id: 'm2', envs: ['lab'] });
   for (const id of ['farm', 'barn']) await sendOk(admin, 'POST /collections', { id, name: id });

@@ -181,7 +181,10 @@ export function formatExplanation(
   ];
 }
 
-function formatFailingLookups({ lookups }: Explanation, isWanted: (key: { name: string }) => boolean): string[] {
+function formatFailingLookups(
+  { lookups }: Explanation,
+  isWanted: (key: { name: string }) => boolean,
+): string[] {
   return (lookups?.failing ?? [])
     .filter(isWanted)
     .map(({ name, reason }) => `${formatReference(name)} fails in ${lookups?.env}: ${reason}`);

@@ -113,6 +113,8 @@ export const ESTATE_EVENT_SCHEMAS = {
     parts: int(),
     scopes: zStrings,
     pillars: z.object({ created: int(), updated: int(), deleted: int().optional() }),
+    /** The pids of the changed pillars, if these are only a few techniques. */
+    techniques: zStrings.optional(),
   }),
 };
 

@@ -45,7 +45,7 @@ export const estateGenerateMinionValues = defineEndpoint({
 
 /**
  * The minions that a change affects: all of them, the members of a collection and its descendants, or one minion.
- * `users` narrows a collection, or else all minions, down to those that some changed secrets can reach.
+ * `users` narrows a collection, or else all minions, down to those that some changed secrets or techniques can reach.
  */
 export const zAffectedTarget = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('all') }),

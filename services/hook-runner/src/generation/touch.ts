@@ -9,6 +9,7 @@ import {
   zAffectedTarget,
   zPillarEventLocation,
 } from '@colonnade/contracts';
+import { getDefinitionKind } from '@colonnade/policies/kinds';
 import type { z } from 'zod';
 import type { MinionName } from '../store/touched-targets.ts';
 
@@ -22,7 +23,7 @@ const zNamedData = zPillarEventLocation.pick({ name: true });
 const zChangedPillar = EVENT_DATA_SCHEMAS['pillar.updated'].pick({ pid: true, name: true });
 const zCollectionData = EVENT_DATA_SCHEMAS['collection.updated'].pick({ id: true });
 const zMasterData = EVENT_DATA_SCHEMAS['master.updated'].pick({ serve: true });
-const zImportData = EVENT_DATA_SCHEMAS['estate.imported'].pick({ scopes: true });
+const zImportData = EVENT_DATA_SCHEMAS['estate.imported'].pick({ scopes: true, techniques: true });
 const zPillarMovedData = zPillarData.extend({ from: zPillarData });
 
 export const ALL_MINIONS: readonly AffectedTarget[] = [{ kind: 'all' }];
@@ -33,7 +34,7 @@ export const ALL_MINIONS: readonly AffectedTarget[] = [{ kind: 'all' }];
  */
 export function listTargetsTouchedByEvent(event: CloudEvent): readonly AffectedTarget[] {
   try {
-    if (event.type === IMPORTED) return listTouchedByScopes(zImportData.parse(event.data).scopes);
+    if (event.type === IMPORTED) return listTouchedByImport(event);
     return narrowToUsers(event, readTouched(event));
   } catch {
     return ALL_MINIONS;
@@ -57,13 +58,21 @@ export function findRemovedMinion({ type, data }: Pick<CloudEvent, 'type' | 'dat
   return moved === undefined ? undefined : { master: moved.from_master, id: moved.id };
 }
 
-/** pillar-api decides whether the pillar really was only a lookup secret. */
+function listTouchedByImport({ data, clock }: CloudEvent): readonly AffectedTarget[] {
+  const { scopes, techniques } = zImportData.parse(data);
+  if (techniques === undefined) return listTouchedByScopes(scopes);
+  return [{ kind: 'users', changes: techniques.map((pid) => ({ pid, clock: Number(clock) })) }];
+}
+
+/** pillar-api decides whether the pillar really was only a lookup secret or a technique. */
 function narrowToUsers(
   { data, clock }: CloudEvent,
   targets: readonly AffectedTarget[],
 ): readonly AffectedTarget[] {
   const pillar = zChangedPillar.safeParse(data).data;
-  if (pillar === undefined || getLookupName(pillar.name) === undefined) return targets;
+  if (pillar === undefined) return targets;
+  if (getLookupName(pillar.name) === undefined && getDefinitionKind(pillar.name) !== 'technique')
+    return targets;
   const changes = [{ pid: pillar.pid, clock: Number(clock) }];
   return targets.map((target) => {
     if (target.kind === 'minion') return target;

@@ -1,5 +1,7 @@
 import { isServiceMember } from '@colonnade/contracts';
 import type { CollectionRecord, OutboxDraft, TaskRecord, TaskTemplateRecord } from '@colonnade/estate-store';
+import { BASE_ENV } from '@colonnade/merge';
+import { getDefinitionKind } from '@colonnade/policies';
 import {
   buildCollectionEvent,
   buildEstateEvent,
@@ -14,6 +16,7 @@ import type { RecordChange } from '../estate/pipeline-types.ts';
  * The maximum number of scopes per event, chosen so that they fit in a hook's parameter even with the longest names.
  */
 const SCOPES_PER_EVENT = 150;
+const MAX_LISTED_TECHNIQUES = 100;
 
 /**
  * Collects an import's events: one for each record other than a pillar, and `estate.imported` for all the pillars
@@ -26,13 +29,20 @@ export function createImportEventCollector(importId: string): {
 } {
   const scopes = new Set<string>();
   const recordEvents: OutboxDraft[] = [];
+  let techniques: string[] | undefined = [];
   const pillars = { created: 0n, updated: 0n, deleted: 0n };
   return {
     add(record, event = toEvent(record)) {
       if (event !== undefined) recordEvents.push(event);
       if (record.kind !== 'pillar') return;
       pillars[getChangeVerb(record)] += 1n;
-      for (const side of [record.before, record.after]) if (side !== undefined) scopes.add(side.pillarenv);
+      const sides = [record.before, record.after].filter((side) => side !== undefined);
+      for (const side of sides) scopes.add(side.pillarenv);
+      const isTechnique = sides.every(
+        ({ name, pillarenv }) => pillarenv === BASE_ENV && getDefinitionKind(name) === 'technique',
+      );
+      if (!isTechnique || techniques?.length === MAX_LISTED_TECHNIQUES) techniques = undefined;
+      techniques?.push(record.id);
     },
     buildDrafts() {
       const allScopes = [...scopes];
@@ -46,6 +56,7 @@ export function createImportEventCollector(importId: string): {
           parts: BigInt(partCount),
           scopes: partScopes,
           pillars: deleted === 0n ? written : { ...pillars },
+          ...(techniques && { techniques }),
         });
       });
       return [...recordEvents, ...importEvents];

@@ -81,11 +81,18 @@ export async function* streamDirectlyAffectedMinions(
 }
 
 /** Returns `master/id` keys. */
-export async function readMinionKeysOfMasters(view: EstateView, masters: readonly string[]): Promise<string[]> {
+export async function readMinionKeysOfMasters(
+  view: EstateView,
+  masters: readonly string[],
+): Promise<string[]> {
   const keys: string[] = [];
   for (const master of masters)
     for (let above: string | undefined = ''; above !== undefined;) {
-      const page: readonly MinionMemberships[] = await view.pickMinionRange(master, { above }, KEYS_PER_QUERY);
+      const page: readonly MinionMemberships[] = await view.pickMinionRange(
+        master,
+        { above },
+        KEYS_PER_QUERY,
+      );
       keys.push(...page.map(formatMinionKey));
       above = page[KEYS_PER_QUERY - 1]?.id;
     }

@@ -11,6 +11,7 @@ import { includeDescendants } from '../minions/reach.ts';
 import type { SecretUseKeeper } from '../minions/secret-use-keeper.ts';
 import type { ReferenceCache } from './reference-cache.ts';
 import { compareInStoreOrder, listPossibleUserKeys } from './secret-users.ts';
+import { listTechniqueUserKeys } from './technique-users.ts';
 
 type Deps = { store: EstateStore; references: ReferenceCache; uses: Pick<SecretUseKeeper, 'voidIfDoubtful'> };
 type PageRequest = { after: string | undefined; limit: number };
@@ -36,7 +37,9 @@ async function readPage(deps: Deps, target: AffectedTarget, page: PageRequest): 
   const collections = id === undefined ? undefined : [...(await includeDescendants(store, [id]))];
   if (target.kind === 'users') {
     await deps.uses.voidIfDoubtful();
-    const keys = await listPossibleUserKeys(deps, target.changes, collections);
+    const keys =
+      (await listPossibleUserKeys(deps, target.changes, collections)) ??
+      (await listTechniqueUserKeys(store, target.changes));
     if (keys !== undefined) return await pickPage(store, keys, collections, page);
   }
   return await store.listMinions(collections === undefined ? {} : { collections }, page);

@@ -21,7 +21,11 @@ import {
 import { BASE_ENV, toLayeredPillarKeys } from '@colonnade/merge';
 import { formatMinionKey, type ReachedMinion, type ReachReader } from '../minions/reach.ts';
 import { createMinionLookupReader, readPossibleUsers, type SecretUseStore } from '../minions/secret-use.ts';
-import { findAffectedCollections, streamAffectedMinions, streamDirectlyAffectedMinions } from './affected-minions.ts';
+import {
+  findAffectedCollections,
+  streamAffectedMinions,
+  streamDirectlyAffectedMinions,
+} from './affected-minions.ts';
 import { resolveLookupInScopes } from './environment-lookups.ts';
 import { type RecordDiff, readRecordDiff } from './estate-diff.ts';
 import { batchKeys, KEYS_PER_QUERY } from './key-batches.ts';
@@ -123,28 +127,28 @@ export function createLookupAudienceReader(
 
   /** Counts those of the minions that can look the value up, and returns their use by `master/id`. */
   async function add(minions: readonly MinionMemberships[]): Promise<Map<string, Use>> {
-      const members = minions
-        .filter(({ master, id }) => !isServiceMember({ master }) && canRead(minionTarget(id, master)))
-        .map((minion) => ({
-          minion,
-          stored: minion,
-          collections: [minion.collections, minion.collections] as const,
-        }));
-      const reached = (await readContexts(members)).filter(({ context }) => listEnvs(context).length > 0);
-      const uses = await readUses(reached.map(({ member }) => member.minion));
-      const useByKey = new Map<string, Use>();
-      for (const { member, context } of reached) {
-        const key = formatMinionKey(member.minion);
-        const isKnown = uses
-          .get(key)
-          ?.lookups.some((lookup) => dependentNames.has(lookup.name) && getsValue(lookup, context));
-        const use = isKnown ? 'known' : uses.get(key)?.isAssumed ? 'assumed' : 'none';
-        useByKey.set(key, use);
-        counts[use] += 1;
-        if (isKnown && users.length < MAX_NAMED_USERS) users.push(key);
-        for (const env of listEnvs(context)) envs.add(env);
-      }
-      return useByKey;
+    const members = minions
+      .filter(({ master, id }) => !isServiceMember({ master }) && canRead(minionTarget(id, master)))
+      .map((minion) => ({
+        minion,
+        stored: minion,
+        collections: [minion.collections, minion.collections] as const,
+      }));
+    const reached = (await readContexts(members)).filter(({ context }) => listEnvs(context).length > 0);
+    const uses = await readUses(reached.map(({ member }) => member.minion));
+    const useByKey = new Map<string, Use>();
+    for (const { member, context } of reached) {
+      const key = formatMinionKey(member.minion);
+      const isKnown = uses
+        .get(key)
+        ?.lookups.some((lookup) => dependentNames.has(lookup.name) && getsValue(lookup, context));
+      const use = isKnown ? 'known' : uses.get(key)?.isAssumed ? 'assumed' : 'none';
+      useByKey.set(key, use);
+      counts[use] += 1;
+      if (isKnown && users.length < MAX_NAMED_USERS) users.push(key);
+      for (const env of listEnvs(context)) envs.add(env);
+    }
+    return useByKey;
   }
 
   /**
@@ -159,7 +163,8 @@ export function createLookupAudienceReader(
     if (rivals === undefined || rivalReach === undefined || rivalReach === 'all') return undefined;
     const collections = reach === 'all' ? undefined : [...reach];
     possibleUsers = await readPossibleUsers(store, dependentNames, collections);
-    const rivalMembers = rivalReach.size === 0 ? [] : await view.pickMinionKeys({ collections: [...rivalReach] });
+    const rivalMembers =
+      rivalReach.size === 0 ? [] : await view.pickMinionKeys({ collections: [...rivalReach] });
     const special = possibleUsers.union(new Set(rivalMembers));
     const picked = new Map<string, number>();
     const firstByMaster = new Map<string, string>();
@@ -181,7 +186,9 @@ export function createLookupAudienceReader(
     async addAll(signal?: AbortSignal): Promise<void> {
       const scopes = values.map(({ pillarenv }) => pillarenv);
       const picked = await pickRepresentatives(scopes);
-      const pickedScopes = Array.from(picked?.keys() ?? [], splitMinionKey).map(({ master, id }) => minionEnv(id, master));
+      const pickedScopes = Array.from(picked?.keys() ?? [], splitMinionKey).map(({ master, id }) =>
+        minionEnv(id, master),
+      );
       const pages = picked
         ? streamDirectlyAffectedMinions(view, diff, pickedScopes)
         : streamAffectedMinions(view, diff, scopes);

@@ -158,7 +158,9 @@ async function withMerges(
       async (layered) => {
         // A team's mask decides how many secrets are left, and so whether they are listed.
         if (guard) return listUnreadableNames(explanation, guard);
-        return wantedLookups ? await predictOmittedLookups(store, explanation, layered, wantedLookups) : new Set();
+        return wantedLookups
+          ? await predictOmittedLookups(store, explanation, layered, wantedLookups)
+          : new Set();
       },
     );
     const masked = guard ? await maskExplanation(store, merged, changes, guard) : merged;

@@ -181,7 +181,8 @@ async function isAudienceEnough(
   const byScope = new Map(sides.map((side) => [side.pillarenv, side]));
   const samples = await Array.fromAsync(byScope.values(), (side) => sampleMinions(store, side));
   if (samples.every(({ length }) => length < SAMPLE_SIZE)) return false;
-  if (changes.every((change) => ['changed', 'rotated', 'deleted'].includes(classifyWrite(change)))) return true;
+  if (changes.every((change) => ['changed', 'rotated', 'deleted'].includes(classifyWrite(change))))
+    return true;
   const replaced = changes.flatMap(({ before }) => before ?? []);
   return (await findRivalScopes(store, await references(), values, replaced))?.size === 0;
 }

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Mutation } from '@colonnade/estate-store';
+import { fromPlain } from '@colonnade/value';
+import {
+  createPillar,
+  openTestEstate,
+  putCollection,
+  putMasterEnvs,
+  putMinion,
+} from '../../test/narrow-estate.ts';
+import { listTechniqueUserKeys } from './technique-users.ts';
+
+const NAME = 'technique/banner/1.0';
+const TECHNIQUE = {
+  instances: 'merged',
+  path: 'techniques/system/banner/1.0',
+  files: { 'init.sls': 'a'.repeat(64) },
+};
+
+test('a changed technique reaches the minions whose directives may name it, or else all', async () => {
+  await using estate = await openTestEstate();
+  await estate.write([
+    putMasterEnvs([], 'absent'),
+    ...['eu', 'db'].map((id) => putCollection(id, undefined, 'absent')),
+    putCollection('web', 'eu', 'absent'),
+    putMinion('web.example', ['web'], 'absent'),
+    putMinion('db.example', ['db'], 'absent'),
+    createPillar('db', 'directive/other', { technique: 'banner/2.0' }),
+  ]);
+  const technique = createPillar('base', NAME, TECHNIQUE);
+  const { pid } = technique.record;
+  const listUsersAfter = async (mutation: Mutation) => {
+    await estate.write([mutation]);
+    await using view = await estate.store.openView();
+    return (await listTechniqueUserKeys(estate.store, [{ pid, clock: view.clock.tick }]))?.join() ?? 'all';
+  };
+  let revision = 0;
+  const update = (value: object = { ...TECHNIQUE, name: `Banner ${++revision}` }): Mutation => {
+    return { kind: 'pillar.update', pid, expectTick: undefined, value: fromPlain(value), isSecret: false };
+  };
+  const remove = (id: string): Mutation => ({ kind: 'pillar.delete', pid: id, expectTick: undefined });
+  assert.equal(await listUsersAfter(technique), '');
+  assert.equal(await listUsersAfter(update({ malformed: true })), 'all');
+  assert.equal(await listUsersAfter(update()), 'all');
+  for (const [pillar, expected] of [
+    [createPillar('eu', 'directive/a', { technique: 'banner/1.0' }), 'm/web.example'],
+    [createPillar('db.example', 'directive/a', { technique: 'banner/1.0' }), 'm/db.example'],
+    [createPillar('db', 'directive/a', { technique: { '!ref': 'chosen' } }), 'm/db.example'],
+    [createPillar('base', 'directive/a', { technique: 'banner/1.0' }), 'all'],
+    [createPillar('db', NAME, TECHNIQUE), 'all'],
+  ] as const) {
+    await estate.write([pillar]);
+    assert.equal(await listUsersAfter(update()), expected);
+    await estate.write([remove(pillar.record.pid)]);
+  }
+  const master = putMasterEnvs([]) as Extract<Mutation, { kind: 'master.put' }>;
+  await estate.write([{ ...master, record: { ...master.record, serve: 'generation' } }]);
+  assert.equal(await listUsersAfter(update()), 'all');
+  await estate.write([master]);
+  assert.equal(await listUsersAfter(remove(pid)), '');
+});

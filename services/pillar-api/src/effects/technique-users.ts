@@ -1,0 +1,76 @@
+// Narrows a change to techniques down to the minions that it can affect. A technique is part of a minion's pillar only
+// through a directive, since no reference may point to it, and a change to a directive has an event of its own.
+import { type AffectedTarget, parseEnv } from '@colonnade/contracts';
+import {
+  type EstateStore,
+  type PillarRecord,
+  readHasVetoHook,
+  servesGenerations,
+} from '@colonnade/estate-store';
+import { BASE_ENV } from '@colonnade/merge';
+import { parsePolicyDefinition } from '@colonnade/policies';
+import { isMapping } from '@colonnade/value';
+import { formatMinionKey, includeDescendants } from '../minions/reach.ts';
+import { compareInStoreOrder } from './secret-users.ts';
+
+type Changes = Extract<AffectedTarget, { kind: 'users' }>['changes'];
+
+/**
+ * Lists the minions with a directive that may name a changed technique, as `master/id` in the store's order.
+ * @returns undefined if the changes can reach other minions too
+ */
+export async function listTechniqueUserKeys(
+  store: EstateStore,
+  changes: Changes,
+): Promise<string[] | undefined> {
+  const names = await listChangedTechniques(store, changes);
+  if (names === undefined) return undefined;
+  // A generation that is served records a digest of every layer, even of an unused technique.
+  const hasVetoHook = await readHasVetoHook(store);
+  if ((await store.listMasters()).some((master) => servesGenerations(master, hasVetoHook))) return undefined;
+
+  const mayUse = ({ isSecret, value }: PillarRecord) =>
+    isSecret ||
+    (isMapping(value) && typeof value.technique === 'string' && names.has(`technique/${value.technique}`));
+  const directives = (await pickWithPrefix(store, 'directive/')).filter(mayUse);
+  const envs = directives.map(({ pillarenv }) => parseEnv(pillarenv));
+  if (envs.some(({ kind }) => kind === 'plain')) return undefined;
+  const ids = envs.flatMap((env) => (env.kind === 'collection' ? env.collectionId : []));
+  const collections = [...(await includeDescendants(store, ids))];
+  const members = collections.length === 0 ? [] : await store.pickMinionKeys({ collections });
+  const owners = envs.flatMap((env) =>
+    env.kind === 'minion' ? formatMinionKey({ master: env.master, id: env.minionId }) : [],
+  );
+  return [...new Set([...members, ...owners])].sort(compareInStoreOrder);
+}
+
+/** Returns the pillars' names, or undefined unless only directives can see them, before and after the changes. */
+async function listChangedTechniques(store: EstateStore, changes: Changes): Promise<Set<string> | undefined> {
+  const names = new Set<string>();
+  for (const { pid, clock } of changes) {
+    const after = await store.getVersion(pid, clock);
+    const versions = [
+      ...(after?.op === 'delete' ? [] : [after]),
+      ...(after?.op === 'create' ? [] : [await store.getVersionBefore(pid, clock)]),
+    ];
+    for (const version of versions) {
+      if (version === undefined || !isTechnique(version)) return undefined;
+      names.add(version.name);
+    }
+  }
+  // Merged with another layer, a technique could become an ordinary pillar.
+  const layers = (await pickWithPrefix(store, 'technique/')).filter(({ name }) => names.has(name));
+  return layers.every(({ pillarenv }) => pillarenv === BASE_ENV) ? names : undefined;
+}
+
+/** A secret or a malformed definition is delivered as an ordinary pillar. */
+function isTechnique({ name, pillarenv, isSecret, value }: PillarRecord): boolean {
+  if (isSecret || pillarenv !== BASE_ENV) return false;
+  const definition = parsePolicyDefinition(name, value);
+  return typeof definition === 'object' && definition.kind === 'technique';
+}
+
+function pickWithPrefix(store: EstateStore, begins: string): Promise<readonly PillarRecord[]> {
+  const name = { from: begins, upTo: `${begins}\u{10ffff}`, begins };
+  return store.pickPillars({ tgtType: ['root', 'collection', 'minion'], name });
+}
