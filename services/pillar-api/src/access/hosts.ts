@@ -107,6 +107,13 @@ export function createHostSearch(
     return { deliveries: forgedDeliveries, byRule: sufficient ?? candidates[0] };
   };
 
+  /** Returns the collections of which a minion must already have one, if no grains can get it the pillar's scope. */
+  const findRequiredCollections = (): string[] | undefined => {
+    if (isTrusting || pillar.tgtType !== 'collection') return undefined;
+    const subtree = listCollections([pillar]);
+    return forgeable.some(({ id }) => subtree.has(id)) ? undefined : [...subtree];
+  };
+
   async function* scan() {
     const verdicts = new Map<string, HostAccess>();
     const judge = (host: Host, idRuleIds: string[]) => {
@@ -119,7 +126,7 @@ ${idRuleIds}`;
       verdicts.set(key, verdict);
       return verdict;
     };
-    for await (const minion of readCandidates(store, pillar, isTrusting)) {
+    for await (const minion of readCandidates(store, pillar, isTrusting, findRequiredCollections())) {
       const { master, id } = minion;
       const host = { master, id, collections: minion.collections.filter((other) => carrying.has(other)) };
       const withoutId = judge(host, []);
@@ -154,6 +161,7 @@ async function* readCandidates(
   store: Estate['store'],
   { pillarenv }: PillarRecord,
   isTrusting: boolean,
+  collections: readonly string[] | undefined,
 ): AsyncGenerator<MinionRecord> {
   const env = parseEnv(pillarenv);
   if (env.kind === 'minion' && !isTrusting) {
@@ -161,7 +169,7 @@ async function* readCandidates(
     if (minion !== undefined && !isServiceMember(minion)) yield minion;
     return;
   }
-  yield* iterateRows((page) => store.listMinions({}, page));
+  yield* iterateRows((page) => store.listMinions(collections ? { collections } : {}, page));
 }
 
 function testsId(rule: CollectionRule): boolean {
