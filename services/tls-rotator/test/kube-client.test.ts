@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { createTestCa } from '@colonnade/test-support/pki';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { tempDir } from '@colonnade/test-support/temp';
-import { createKubeClient } from '../src/kube/client.ts';
+import { createKubeClient, isApiServing } from '../src/kube/client.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
@@ -44,6 +44,22 @@ test('a write sends the rotator as field manager, and its name and version as Us
   const echoed = await client.request<{ url: string; agent: string }>('POST', '/secrets', { body: {} });
   assert.equal(echoed.url, '/secrets?fieldManager=colonnade-tls-rotator');
   assert.match(echoed.agent, /^colonnade-tls-rotator\/\d+\.\d+\.\d+/u);
+});
+
+test('the API counts as serving only if it lists the IngressTLS objects, even if there are none', {
+  skip,
+}, async () => {
+  await using stack = new AsyncDisposableStack();
+  let listStatus = 200;
+  const { client } = await startCluster(stack, ({ url }, response) => {
+    response.writeHead(url?.includes('/ingresstlses?') ? listStatus : 404).end('{"items":[]}');
+  });
+  for (listStatus of [200, 404, 503])
+    assert.equal(
+      await isApiServing(client, new AbortController().signal),
+      listStatus === 200,
+      `${listStatus}`,
+    );
 });
 
 test('a 401 for a request or a watch makes the client read its token again', { skip }, async () => {

@@ -74,8 +74,10 @@ describe('a node whose rotator dies', {
       pollMs: 200,
       stop: stop.signal,
       canBegin: () => true,
+      isLeader: () => true,
       isOutdated: () => false,
       isClusterReachable: async () => true,
+      hasReadyPeer: async () => false,
       oidc: { restart } as OidcSpec,
       plan: {
         attempt: 'first',
@@ -118,10 +120,10 @@ describe('a node whose rotator dies', {
     });
   }
 
-  const park = async (bundle: string, restoreMs: number) => {
+  const park = async (bundle: string, restoreMs: number, graceMs = 3_600_000) => {
     await drive(bundle, { dies: 3 });
     const { journal } = await session.readFacts(access);
-    await session.run(access, { verb: 'arm', args: [String(restoreMs)] });
+    await session.run(access, { verb: 'arm', args: [String(restoreMs), String(graceMs)] });
     await session.run(access, {
       verb: 'park',
       args: [String(restoreMs)],
@@ -139,12 +141,25 @@ describe('a node whose rotator dies', {
     assert.equal(await readCa(), 'left alone\n');
   });
 
-  test('restores its manifest right after a reboot, long before the deadline', async () => {
+  test('restores its old CA if no rotator returns and the new one crashes the API server', async () => {
+    const before = await readCa();
+    await node.setFatalCa('fatal\n');
+    await park('fatal\n', RESTORE_MS, 3000);
+    await waitFor('the old CA', async () => (await readCa()) === before, WAIT_OPTIONS);
+    await waitFor('the API server', () => session.isReady(access), WAIT_OPTIONS);
+    await node.setFatalCa(undefined);
+    assert.deepEqual(await drive('fatal\n'), { end: 'done' });
+    assert.equal(await readCa(), 'fatal\n');
+  });
+
+  test('restores its manifest and its old CA right after a reboot, long before the deadline', async () => {
+    const before = await readCa();
     await park('rebooted\n', 3_600_000);
     await node.kill();
     await node.start();
     await waitFor('the manifest', isManifestInPlace, WAIT_OPTIONS);
     await waitFor('the API server', () => session.isReady(access), WAIT_OPTIONS);
+    assert.equal(await readCa(), before);
     assert.deepEqual(await drive('rebooted\n'), { end: 'done' });
     assert.equal((await session.readFacts(access)).armed, false);
   });

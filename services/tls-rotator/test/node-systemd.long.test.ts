@@ -60,7 +60,7 @@ describe('a node with systemd', {
       args: [sha256Hex('next\n')],
       input: `${JSON.stringify(JOURNAL)}\nnext\n`,
     });
-    await session.run(access, { verb: 'arm', args });
+    await session.run(access, { verb: 'arm', args: [...args, '3600000'] });
     await session.run(access, { verb: 'park', args, input: `${JSON.stringify(JOURNAL)}\n` });
     const { manifest, armed } = await session.readFacts(access);
     assert.deepEqual({ where: manifest.where, armed }, { where: 'parked', armed: true });

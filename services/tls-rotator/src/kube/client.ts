@@ -287,6 +287,17 @@ export const RETRY_ANNOTATION = `${API_GROUP}/retry`;
  */
 export const CONFIRM_ANNOTATION = `${API_GROUP}/confirm`;
 
+/**
+ * Whether the API serves IngressTLS objects. It asks for the list, because a 404 for one object may also come from a
+ * load balancer or from a server that is still starting.
+ */
+export function isApiServing(client: KubeClient, signal: AbortSignal): Promise<boolean> {
+  return client.request('GET', INGRESS_TLS_PATH, { query: { limit: '1' }, signal }).then(
+    () => true,
+    () => false,
+  );
+}
+
 export function secretPath(namespace: string, name?: string): string {
   const base = `/api/v1/namespaces/${encodeURIComponent(namespace)}/secrets`;
   return name === undefined ? base : `${base}/${encodeURIComponent(name)}`;

@@ -68,8 +68,10 @@ describe('work on a node', () => {
       payload: { bundle: '', key: undefined },
       checkGates: async () => ({ gate: undefined, gateReload: undefined }),
       canBegin: () => true,
+      isLeader: () => true,
       isOutdated: () => false,
       isClusterReachable: async () => true,
+      hasReadyPeer: async () => true,
       onPhase: async () => {},
       onStep: async () => {},
       onStepFailed: async () => {},
@@ -112,6 +114,29 @@ describe('work on a node', () => {
 
     test('rolls back instead of yielding to a new source', async () => {
       const { job, steps } = createJob(buildAgingFacts, { isOutdated: () => true, isClusterReachable });
+      await driveNode(job);
+      assert.equal(steps[0], 'roll-back');
+    });
+
+    test('does not count on an answer from the server that it is waiting for', async () => {
+      const { job, steps } = createJob(buildAgingFacts, {
+        isOutdated: () => true,
+        isClusterReachable: async () => nowMs === 1000,
+        hasReadyPeer: async () => false,
+      });
+      await driveNode(job);
+      assert.equal(steps[0], 'roll-back');
+    });
+
+    test('stays at a closed gate, and rolls back if its own server then fails too', async () => {
+      const inspect = () => ({
+        ...buildAgingFacts(),
+        processes: nowMs < 5000 ? [{ id: 'p', ageMs: 60_000 }] : [],
+      });
+      const { job, steps } = createJob(inspect, {
+        isClusterReachable,
+        checkGates: async () => ({ gate: 'closed', gateReload: undefined }),
+      });
       await driveNode(job);
       assert.equal(steps[0], 'roll-back');
     });
@@ -197,6 +222,43 @@ describe('work on a node', () => {
       late.job.session.inspectServer = async () => ({ ready: true });
       assert.deepEqual([(await driveNode(late.job)).end, phases, late.steps], [end, [phase], []]);
     }
+  });
+
+  describe('without the Lease', () => {
+    const rollback: NodeJournal = {
+      ...JOURNAL,
+      phase: 'back',
+      failure: { step: 'start', output: 'it crashed' },
+      attempt: 'first',
+      annotated: true,
+    };
+    const buildRollbackFacts = (journal: NodeJournal) =>
+      buildFacts({ ca: { hash: 'old', ageMs: 1000 }, journal });
+
+    test('leaves a rollback that another rotator has resumed, which only the leader takes back', async () => {
+      const inspect = () => buildRollbackFacts(nowMs < 3000 ? rollback : { ...rollback, resumed: 'second' });
+      const former = createJob(inspect, { isLeader: () => false });
+      const result = await driveNode(former.job);
+      assert.deepEqual(former.steps, []);
+      assert.deepEqual(result, { end: 'waiting', message: 'another tls-rotator has taken over' });
+      nowMs = 0;
+      const leader = createJob(inspect);
+      await driveNode(leader.job);
+      assert.equal(leader.steps[0], 'note');
+    });
+
+    test('continues its own work, even if it never hears that its step succeeded', async () => {
+      let journal: NodeJournal = { ...rollback, attempt: 'earlier' };
+      const { job, steps } = createJob(() => buildRollbackFacts(journal), { isLeader: () => false });
+      job.session.readManifest = async () => 'kind: Pod\nmetadata:\n  name: kube-apiserver\n';
+      job.session.run = async (_, { verb, input = '' }) => {
+        steps.push(verb);
+        if (verb === 'note') journal = JSON.parse(input);
+        if (steps.length === 1) throw createUnreachableError();
+      };
+      assert.match(JSON.stringify(await driveNode(job)), /tls-rotator is stopping/u);
+      assert.deepEqual(steps, ['note', 'annotate', 'note']);
+    });
   });
 
   test("reports the node's own error when the manifest cannot be restored", async () => {

@@ -30,9 +30,12 @@ export type DriveNodeJob = {
   checkGates: () => Promise<Gates>;
   /** Whether work on a node may start, which requires being the leader and not being paused. */
   canBegin: () => boolean;
+  isLeader: () => boolean;
   /** Whether the source or spec has changed since this job started. */
   isOutdated: () => boolean;
   isClusterReachable: () => Promise<boolean>;
+  /** Whether the API server of any other node is ready. */
+  hasReadyPeer: () => Promise<boolean>;
   pollMs: number;
   stop: AbortSignal;
   onPhase: (phase: NodePhase, message: string, facts: NodeFacts, isGated?: boolean) => Promise<void>;
@@ -54,15 +57,16 @@ const MAX_HELPER_ATTEMPTS = 3;
 
 /**
  * Works on one node until it is done, has to wait for other nodes, or needs an operator. While the manifest is parked,
- * the work continues no matter what, because it needs only this node and not the cluster's API or the Lease.
+ * the work continues unless another rotator takes it over, because it needs only this node and not the cluster's API or the Lease.
  */
 export async function driveNode(job: DriveNodeJob): Promise<DriveNodeResult> {
   const failures = new Map<NodeAction['do'], number>();
-  const state: NodeState = { facts: undefined, parkedUntilMs: 0, starts: NO_STARTS };
+  const state: NodeState = { facts: undefined, parkedUntilMs: 0, starts: NO_STARTS, journals: new Set() };
   for (;;) {
     let action: NodeAction = { do: 'nothing' };
     try {
       const facts = await refreshNodeState(job, state);
+      if (isTakenOver(state, facts)) return { end: 'waiting', message: 'another tls-rotator has taken over' };
       action = await decideNextAction(job, facts, state.starts);
       failures.delete('nothing');
       const result = await runStep(job, action, state, facts);
@@ -92,16 +96,37 @@ export async function driveNode(job: DriveNodeJob): Promise<DriveNodeResult> {
  * The node's last known state. Its manifest may be parked until `parkedUntilMs`, after which the node restores it on its
  * own.
  */
-type NodeState = { facts: NodeFacts | undefined; parkedUntilMs: number; starts: ApiServerStarts };
+type NodeState = {
+  facts: NodeFacts | undefined;
+  parkedUntilMs: number;
+  starts: ApiServerStarts;
+  /** The journals that this job started from, saw as the leader, or tried to write. */
+  journals: Set<string>;
+};
 
 async function refreshNodeState(job: DriveNodeJob, state: NodeState): Promise<NodeFacts> {
   const facts = await job.session.readFacts(job.access);
   const { where, ageMs } = facts.manifest;
+  if (facts.journal !== undefined && (state.facts === undefined || job.isLeader()))
+    state.journals.add(toJournalKey(facts.journal));
   state.facts = facts;
   state.starts = addApiServerStarts(state.starts, facts);
   state.parkedUntilMs =
     where === 'parked' ? performance.now() + computeManifestRestoreTimeoutMs(job.oidc) - ageMs : 0;
   return facts;
+}
+
+/**
+ * Whether another rotator has written the journal since this one lost the Lease. Its plan may be newer, and the two
+ * would undo each other's steps. If neither has the Lease, the one that wrote last continues.
+ */
+function isTakenOver({ journals }: NodeState, { journal }: NodeFacts): boolean {
+  return journal !== undefined && !journals.has(toJournalKey(journal));
+}
+
+/** Leaves out `annotated`, which is known only after its step has begun. */
+function toJournalKey(journal: NodeJournal): string {
+  return JSON.stringify({ ...journal, annotated: undefined });
 }
 
 /** @returns undefined if there is more to do */
@@ -127,13 +152,14 @@ async function runStep(
   if (action.do === 'fail')
     return { end: 'stopped', step: action.step, output: action.reason, unfinished: hasUnfinishedWork(facts) };
   if (action.do === 'wait') {
-    if (canLeaveNode(facts, action) || (isSuperseded(job, facts) && (await canHandOver(job, facts))))
+    if (await canLeaveNode(job, facts, action))
       return { end: 'waiting', message: action.reason, ...(isGated && { isGated }) };
     await pause(job.pollMs, job.stop);
     return undefined;
   }
   if (action.do === 'park')
     state.parkedUntilMs = performance.now() + computeManifestRestoreTimeoutMs(job.oidc);
+  if ('journal' in action) state.journals.add(toJournalKey(action.journal));
   await applyChange(job, action);
   state.starts = NO_STARTS;
   if (action.do !== 'finish' || facts.journal?.phase !== 'back') return undefined;
@@ -183,12 +209,17 @@ async function decideNextAction(
 }
 
 /**
- * Whether the rotator may move on from this node. It must never do so while the node's API server is stopping or
- * starting. A closed gate needs no `canHandOver`: it opens only when the other API servers are ready, and the next pass
- * can reach the cluster through them.
+ * Whether the rotator may move on from a node that has to wait. An API server that is starting may answer once and then
+ * crash, so its node is left only if the next pass can reach the cluster through another one.
  */
-function canLeaveNode(facts: NodeFacts, action: Extract<NodeAction, { do: 'wait' }>): boolean {
-  return action.phase === 'Waiting' || !hasUnfinishedWork(facts);
+async function canLeaveNode(
+  job: DriveNodeJob,
+  facts: NodeFacts,
+  action: Extract<NodeAction, { do: 'wait' }>,
+): Promise<boolean> {
+  if (!hasUnfinishedWork(facts)) return true;
+  const isIdle = action.phase === 'Waiting' || (isSuperseded(job, facts) && (await job.hasReadyPeer()));
+  return isIdle && (await canHandOver(job, facts));
 }
 
 /**
@@ -248,7 +279,7 @@ async function performAction(job: DriveNodeJob, action: MutatingAction): Promise
     case 'write-key':
       return session.run(access, { verb: 'write-key', input: payload.key ?? '' });
     case 'arm':
-      return session.run(access, { verb: 'arm', args: [deadline] });
+      return session.run(access, { verb: 'arm', args: [deadline, String(job.plan.readyTimeoutMs)] });
     case 'park':
       return session.run(access, {
         verb: 'park',

@@ -180,26 +180,45 @@ look() {
   echo end
 }
 
-# Prints the restorer, a script that puts the manifest back at the deadline or right after a reboot.
+# Prints the restorer, a script that puts the manifest back at the deadline. If the work is still unfinished after a
+# grace period in milliseconds, it puts the old CA back too. After a reboot, it does both at once.
 write_restorer() {
   cat <<'RESTORER'
-# Written by Colonnade's tls-rotator. Brings a parked manifest back if the rotator does not.
-home=$1 manifest=$2
-if [ "${3:-}" = armed ]; then
+# Written by Colonnade's tls-rotator. Brings a parked manifest and the old CA back if the rotator does not.
+home=$1 manifest=$2 ca=$3 grace=$4
+if [ "${5:-}" = armed ]; then
   # The look checks that this process still watches.
   read -r boot at _ <"$home/deadline"
   printf '%s %s %s\n' "$boot" "$at" $$ >"$home/deadline.new" && mv "$home/deadline.new" "$home/deadline"
 fi
 parked=$home/$(basename "$manifest")
+restore_manifest() {
+  [ -e "$parked" ] || return 0
+  if [ -e "$manifest" ]; then rm -f "$parked"; else mv "$parked" "$manifest"; fi
+  sync "$home" "$(dirname "$manifest")"
+}
+# The new CA may be crashing the only API server, and without the API no other rotator can take over. The old one is
+# always safe, because no Secret changes until every node is finished. Any other content is an operator's repair.
+restore_ca() {
+  [ -e "$home/journal" ] && [ -e "$home/previous-ca" ] || return 0
+  current=$(sha256sum <"$ca")
+  [ "$current" = "$(sha256sum <"$home/next-ca")" ] && [ "$current" != "$(sha256sum <"$home/previous-ca")" ] || return 0
+  draft=$(mktemp "$(dirname "$ca")/.colonnade-XXXXXXXX") || return 0
+  { cp -p "$home/previous-ca" "$draft" && sync "$draft" && mv -f "$draft" "$ca"; } || rm -f "$draft"
+  sync "$(dirname "$ca")"
+}
 # The manifest may be parked at any time until the deadline. No exec: the look would find an empty command line.
 while :; do
-  read -r boot at _ <"$home/deadline" || at=0
+  read -r boot at pid <"$home/deadline" || at=0
   now=$(cut -d ' ' -f 1 /proc/uptime | tr -d . | sed 's/$/0/')
-  if [ "$boot" != "$(cat /proc/sys/kernel/random/boot_id)" ] || [ "$now" -ge "$at" ]; then
-    [ -e "$parked" ] || exit 0
-    if [ -e "$manifest" ]; then rm -f "$parked"; else mv "$parked" "$manifest"; fi
-    sync "$home" "$(dirname "$manifest")"
+  if [ "$boot" != "$(cat /proc/sys/kernel/random/boot_id)" ] || [ "$now" -ge $((at + grace)) ]; then
+    restore_ca
+    restore_manifest
     exit 0
+  fi
+  if [ "$now" -ge "$at" ]; then
+    restore_manifest
+    [ "$pid" != 0 ] || exit 0
   fi
   sleep 1
 done
@@ -208,7 +227,7 @@ RESTORER
 
 # Runs the restorer in its own unit, because the processes of an SSH session may be killed when it ends.
 start_restorer() {
-  set -- "$restorer" "$home" "$manifest" armed
+  set -- "$restorer" "$home" "$manifest" "$ca" "$1" armed
   if [ -d /run/systemd/system ] && systemd-run --quiet --collect /bin/sh "$@" </dev/null >/dev/null 2>&1; then return; fi
   setsid /bin/sh "$@" </dev/null >/dev/null 2>&1 &
 }
@@ -220,25 +239,25 @@ arm() {
   if [ -d /run/systemd/system ]; then
     replace "$unit" 0644 <<UNIT
 [Unit]
-Description=Brings the manifest of kube-apiserver back
-RequiresMountsFor=$home $folder
-ConditionPathExists=$parked
+Description=Brings the manifest and the old CA of kube-apiserver back
+RequiresMountsFor=$home $folder $ca
+ConditionPathExists=$journal
 Before=kubelet.service
 [Service]
 Type=oneshot
-ExecStart=/bin/sh $restorer $home $manifest
+ExecStart=/bin/sh $restorer $home $manifest $ca 0
 [Install]
 WantedBy=multi-user.target
 UNIT
     systemctl daemon-reload
     systemctl enable colonnade-tls-restore.service
   elif has_cron; then
-    printf '@reboot root /bin/sh %s %s %s\n' "$restorer" "$home" "$manifest" | replace "$cron" 0644
+    printf '@reboot root /bin/sh %s %s %s %s 0\n' "$restorer" "$home" "$manifest" "$ca" | replace "$cron" 0644
   else
     fail 'neither systemd nor cron: nothing would restore the manifest after a reboot'
   fi
   extend "$1" 0
-  start_restorer
+  start_restorer "$2"
   tries=0
   until is_armed; do
     tries=$((tries + 1))
@@ -259,7 +278,7 @@ disarm() {
     systemctl daemon-reload || true
   fi
   if [ -e "$cron" ]; then remove "$cron"; fi
-  # The restorer exits once it sees that its deadline has passed and nothing is parked.
+  # The restorer exits once it sees that its deadline has passed and names no process.
   extend 0 0
 }
 
@@ -292,7 +311,7 @@ write-previous)
   if [ -e "$previous" ]; then replace "$ca" 0644 <"$previous"; else remove "$ca"; fi
   ;;
 write-key) replace "$key" 0600 ;;
-arm) arm "$1" ;;
+arm) arm "$1" "$2" ;;
 note | roll-back)
   IFS= read -r text
   [ "$verb" = note ] || save_log

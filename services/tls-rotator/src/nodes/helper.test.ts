@@ -1,6 +1,14 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { shellQuote } from '@colonnade/contracts/shell-quote';
@@ -154,6 +162,55 @@ test('a second rotator that annotates at the same moment cannot empty the manife
   const { status, stderr } = spawnSync('/bin/sh', ['-c', mktemp + helper, ...args], { input: 'after' });
   assert.match(String(stderr), /incomplete/u);
   assert.deepEqual([status, readFileSync(manifest, 'utf8'), readdirSync(home)], [0, 'after', []]);
+});
+
+test('the restorer takes back a CA that no rotator has confirmed, and nothing else', async () => {
+  const restorer = runTool(
+    '/bin/sh',
+    '-c',
+    `${helper}\nwrite_restorer`,
+    'colonnade',
+    'read-ca',
+    '/a/b',
+    '/none',
+    '-',
+  );
+  const thisBoot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+  const never = 10 ** 13;
+  const unconfirmed = { ca: 'new', journal: 'journal', deadline: `${thisBoot} 0 1`, graceMs: 0 };
+  for (const [name, overrides, expected, isWatching] of [
+    ['overdue', {}, 'old', false],
+    ['rebooted', { deadline: `earlier ${never} 1`, graceMs: never }, 'old', false],
+    ['still starting', { graceMs: never }, 'new', true],
+    ['finished', { journal: 'last-journal', deadline: `${thisBoot} 0 0`, graceMs: never }, 'new', false],
+    ['finished long ago', { journal: 'last-journal' }, 'new', false],
+    ['repaired', { ca: 'repaired' }, 'repaired', false],
+  ] as const) {
+    await using dir = await tempDir('helper');
+    const { ca, journal, deadline, graceMs } = { ...unconfirmed, ...overrides };
+    const home = path.join(dir.path, 'colonnade-tls');
+    const manifest = path.join(dir.path, 'kube-apiserver.yaml');
+    const caFile = path.join(dir.path, 'ca.crt');
+    mkdirSync(home);
+    const files = { [journal]: '{}', deadline: `${deadline}\n`, 'next-ca': 'new', 'previous-ca': 'old' };
+    for (const [file, text] of Object.entries({ ...files, 'kube-apiserver.yaml': '', '../ca.crt': ca }))
+      writeFileSync(path.join(home, file), text, { mode: 0o640 });
+    const script = `sleep() { exit 9; }\n${restorer}`;
+    const { status } = spawnSync('/bin/sh', [
+      '-c',
+      script,
+      'restore',
+      home,
+      manifest,
+      caFile,
+      String(graceMs),
+    ]);
+    assert.deepEqual(
+      [readFileSync(caFile, 'utf8'), statSync(caFile).mode & 0o777, existsSync(manifest), status],
+      [expected, 0o640, true, isWatching ? 9 : 0],
+      name,
+    );
+  }
 });
 
 test('begins no work with a bundle whose transfer was cut off', async () => {

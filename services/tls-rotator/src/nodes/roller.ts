@@ -1,5 +1,5 @@
 import { type ColonnadeError, toColonnadeError } from '@colonnade/contracts';
-import { ingressTlsPath, type KubeClient, undefinedIfNotFound } from '../kube/client.ts';
+import { isApiServing, type KubeClient } from '../kube/client.ts';
 import type { ActivityRecorder } from '../record/recorder.ts';
 import { describeDuplicateManifests } from '../rules/node-messages.ts';
 import { hasUnfinishedWork } from '../rules/node-state-machine.ts';
@@ -225,6 +225,11 @@ function createDriveJob(
   const plan = inspection.plan as NonNullable<NodeInspection['plan']>;
   const createStepRecorder = (failure?: string) => (act: string) =>
     deps.recorder.nodeChanged(ingress, { node: name, act, ...(failure === undefined ? {} : { failure }) });
+  const peers = inspections.filter((candidate) => candidate !== inspection);
+  const inspectPeers = () =>
+    Promise.all(
+      peers.map(async (peer) => ({ name: peer.node.name, ready: await peer.session.isReady(access) })),
+    );
   let isLogged = inspection.facts?.journal?.phase === 'back';
   return {
     session: inspection.session,
@@ -235,20 +240,12 @@ function createDriveJob(
     stop: context.stop,
     payload: { bundle: plan.bundle, key: context.source?.caKey },
     canBegin: () => deps.isLeader() && !context.finishOnly,
+    isLeader: deps.isLeader,
     isOutdated: context.isOutdated,
-    isClusterReachable: () =>
-      deps.client
-        .request('GET', ingressTlsPath(ingress.metadata.name), { signal: context.stop })
-        .catch(undefinedIfNotFound)
-        .then(
-          () => true,
-          () => false,
-        ),
+    isClusterReachable: () => isApiServing(deps.client, context.stop),
+    hasReadyPeer: async () => (await inspectPeers()).some(({ ready }) => ready),
     async checkGates() {
-      const others = inspections.filter((candidate) => candidate !== inspection);
-      const views = await Promise.all(
-        others.map(async (other) => ({ name: other.node.name, ready: await other.session.isReady(access) })),
-      );
+      const views = await inspectPeers();
       return {
         gate: findRestartBlocker(name, views, oidc.restart.allowDowntime),
         gateReload: findRestartBlocker(name, views, true),

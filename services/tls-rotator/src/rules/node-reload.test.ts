@@ -136,7 +136,6 @@ describe('a node whose API server reloads the file', () => {
     });
     assert.equal(beginAction.do === 'begin' && beginAction.journal.apply, 'restart');
     node.apply(beginAction);
-    node.apply(node.next(plan));
     // If the metric appears after work has started, the node still gets a restart.
     node.loaded = 'old';
     assert.equal(chooseNextAction(node.facts(), plan, { ...CONTEXT, gate: undefined }).do, 'arm');

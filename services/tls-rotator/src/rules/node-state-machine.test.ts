@@ -167,7 +167,7 @@ describe('a node', () => {
     const node = new SimulatedNode(HEALTHY);
     const trace: string[] = [];
     assert.deepEqual(run(node, PLAN, trace), { do: 'nothing' });
-    assert.deepEqual(trace, ['begin', 'write', 'arm', 'park', 'unpark', 'finish', 'nothing']);
+    assert.deepEqual(trace, ['begin', 'arm', 'write', 'park', 'unpark', 'finish', 'nothing']);
     assert.equal(node.processes[0]?.loaded, 'new');
     assert.equal(node.restarts, 1);
   });
@@ -293,6 +293,16 @@ describe('a node', () => {
     );
   });
 
+  test('keeps its old CA at a closed gate, but loses one that has been superseded', () => {
+    const node = new SimulatedNode(HEALTHY);
+    const next = (gate?: string) => chooseNextAction(node.facts(), PLAN, { ready: true, gate });
+    node.apply(next());
+    assert.partialDeepStrictEqual(next('b is down'), { do: 'wait', isGated: true });
+    node.apply({ do: 'arm' });
+    node.ca = { hash: 'superseded', atMs: node.nowMs };
+    assert.deepEqual(next('b is down'), { do: 'write', which: 'target' });
+  });
+
   test('keeps its manifest parked for the minimum wait, even if the API server exits immediately', () => {
     const node = new SimulatedNode({ ...HEALTHY, stopMs: 0 });
     const next = () => chooseNextAction(node.facts(), PLAN, { ready: true, gate: undefined });
@@ -327,16 +337,16 @@ describe('a node', () => {
 
   test('is restarted even after clock jumps, because processes are also tracked by ID', () => {
     const node = new SimulatedNode(HEALTHY);
-    for (const _ of [1, 2])
+    for (const _ of [1, 2, 3])
       node.apply(chooseNextAction(node.facts(), PLAN, { ready: true, gate: undefined }));
     const facts = node.facts();
     const aged = { ...facts, ca: { hash: 'new', ageMs: 10_000_000_000 } };
-    assert.equal(chooseNextAction(aged, PLAN, { ready: true, gate: undefined }).do, 'arm');
+    assert.equal(chooseNextAction(aged, PLAN, { ready: true, gate: undefined }).do, 'park');
   });
 
   test('picks up a source that changes midway, and still rolls back to the original file', () => {
     const node = new SimulatedNode(HEALTHY);
-    for (const _ of [1, 2])
+    for (const _ of [1, 2, 3])
       node.apply(chooseNextAction(node.facts(), PLAN, { ready: true, gate: undefined }));
     const action = chooseNextAction(
       node.facts(),

@@ -73,6 +73,7 @@ export type NodeAction =
   | { do: 'begin'; journal: NodeJournal }
   | { do: 'write'; which: 'target' | 'previous' }
   | { do: 'write-key' }
+  /** Starts the restorer, which puts the manifest and the old CA back if the work is never finished. */
   | { do: 'arm' }
   /** Resets the restorer's deadline, writes the journal, and then moves the manifest away. */
   | { do: 'park'; journal: NodeJournal }
@@ -221,7 +222,7 @@ function chooseForwardAction(
   // The source has changed since work started. A rollback should still restore the original file.
   if (journal.target !== plan.target) return { do: 'begin', journal: createJournal(facts, plan, journal) };
   const write = chooseWriteAction(facts, journal);
-  if (write !== undefined) return write;
+  if (write !== undefined) return chooseBeforeWrite(facts, journal, context) ?? write;
   if (!isKeyCurrent(facts, plan)) return { do: 'write-key' };
   const needsRestart = journal.apply !== 'reload' && hasOldProcess(facts, journal);
   const problem = describeDuplicateManifests(facts) ?? (needsRestart ? undefined : findUnreadReason(facts));
@@ -237,6 +238,18 @@ function chooseForwardAction(
     attempt: plan.attempt,
   } as const;
   return { do: 'roll-back', journal: { ...journal, ...rollbackFields } };
+}
+
+/** An API server may restart at any time, so an untested CA is written only when the node can take it back by itself. */
+function chooseBeforeWrite(
+  facts: NodeFacts,
+  journal: NodeJournal,
+  { gate }: ApiServerStateAndGates,
+): NodeAction | undefined {
+  if (journal.apply === 'reload') return undefined;
+  if (gate !== undefined && getNodeCaHash(facts) === journal.previous)
+    return { do: 'wait', phase: 'Waiting', reason: gate, isGated: true };
+  return facts.armed ? undefined : { do: 'arm' };
 }
 
 /** Restores the old CA. If the API server fails with that too, an operator has to step in. */
