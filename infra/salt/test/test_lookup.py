@@ -143,6 +143,18 @@ class Lookups(TreeTestCase):
         self.assertEqual(self.requests[:-1], [(name, "web-1", "auto", "digest") for name in ("db", "mail")])
         self.assertEqual(LookupNote(str(self.root), "web-1").read(), [("db", "dev"), ("mail", "dev")])
 
+    def test_the_yaml_filter_keeps_a_mapping_or_a_list_intact_at_any_depth(self) -> None:
+        strings = ["abc #def", "a: b", "yes", "0123", "1e3", "2027-01-01", "", " it's \"x\" ", "{[,", "\u00e9\U0001f511"]
+        strings += ["first\nsecond\n", "a\n\n  b\n---\nc", "word " * 60]
+        mapping = {"z": strings, 80: {"tiny": 1e-7, "big": 2**63, "on": True, "none": None}, "bytes": b"\xff\0" * 60}
+        call = "salt['colonnade.secret']('db')"
+        lines = [f"a: {{{{ {call} | yaml }}}}", "b:", "  deep:", f"    - key: {{{{ {call} | yaml }}}}"]
+        self.write({"tree/a.sls": "\n".join([*lines, f"c: {{{{ {{'inner': [{call}]}} | yaml }}}}"])})
+        for value in (mapping, strings):
+            with mock.patch.object(pillar, "ask", return_value={"pillar": {"colonnade_secret/db": value}}):
+                result = self.create_compiler().compile_pillar(ext=False)
+            self.assertEqual(result, {"a": value, "b": {"deep": [{"key": value}]}, "c": {"inner": [value]}})
+
     def test_a_value_is_cached_for_one_compilation_and_is_unavailable_outside_it(self) -> None:
         self.write({"tree/b.sls": "{% import_yaml 'a.sls' as other %}b: {{ other.a }}"})
         compiler = self.create_compiler()
