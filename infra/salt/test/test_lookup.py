@@ -144,8 +144,8 @@ class Lookups(TreeTestCase):
         self.assertEqual(LookupNote(str(self.root), "web-1").read(), [("db", "dev"), ("mail", "dev")])
 
     def test_the_yaml_filter_keeps_a_mapping_or_a_list_intact_at_any_depth(self) -> None:
-        strings = ["abc #def", "a: b", "yes", "0123", "1e3", "2027-01-01", "", " it's \"x\" ", "{[,", "\u00e9\U0001f511"]
-        strings += ["first\nsecond\n", "a\n\n  b\n---\nc", "word " * 60]
+        strings = ["abc #def", "a: b", "yes", "0123", "1e3", "2027-01-01", "", " it's \"x\" ", "{[,"]
+        strings += ["\u00e9\U0001f511", "first\nsecond\n", "a\n\n  b\n---\nc", "word " * 60]
         mapping = {"z": strings, 80: {"tiny": 1e-7, "big": 2**63, "on": True, "none": None}, "bytes": b"\xff\0" * 60}
         call = "salt['colonnade.secret']('db')"
         lines = [f"a: {{{{ {call} | yaml }}}}", "b:", "  deep:", f"    - key: {{{{ {call} | yaml }}}}"]
