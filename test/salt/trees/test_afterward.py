@@ -150,15 +150,13 @@ class Afterward(unittest.TestCase):
         self.assertRegex(notes, r"relay in \S+02-prod misses 3 minions \(mx1-prod, mx2-prod, mx3-prod\).*same\.relay")
 
     @soak_test
-    def test_a_whole_secret_keeps_null_placeholders_only_with_a_warning(self):
+    def test_a_whole_secret_that_needs_placeholders_is_refused_with_advice_that_works(self):
         files = {"top.sls": "base: {'web*': [users]}", "users.sls": "users: {bob: 1, me: {{ opts.id[-1] }}, eve: 3}"}
         master = Master(SETTINGS, files, {"web1": DEBIAN, "web2": DEBIAN})
-        report = self.export(master, secrets="users")
-        with self.subTest("the warning"):
-            self.assertRegex(str(report["warnings"]), r"arrives as null.*: users in order\.")
-        report = self.export(master, restructure=True, replace_secrets=True)
-        self.assertNotIn("arrives as null", str(report["warnings"]))
-        set_value(master, "sls.users", "users", {"eve": 3})
+        self.assertRegex(str(master.export(secrets="users").get("problems")), r"keep=users.*secrets='users:\*'")
+        self.assertEqual(master.collections(), [])
+        self.export(master, secrets="users:*", restructure=True)
+        set_value(master, "sls.users", "users", {"eve": {"!secret": 3}})
         self.assertEqual(master.pillar_of("web1"), {"users": {"me": 1, "eve": 3}})
 
     @soak_test

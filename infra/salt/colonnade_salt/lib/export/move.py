@@ -40,7 +40,6 @@ from .notices import (
     find_frozen,
     find_kept_rules,
     find_notices,
-    find_null_placeholders,
     find_unproved,
     list_frozen,
     summarize_stops,
@@ -182,7 +181,6 @@ def export_estate(opts, token_file, **arguments):
     preview = send(records, dry_run="true")
     is_brief = sys.stdout.isatty() and opts.get("output") in (None, "nested")
     found = {**doubts, **find_notices(layers, top_proof, plan, pillars.values(), is_stopping)}
-    found.update(find_null_placeholders(pillars.values()))
     found.update(find_frozen(estate, plan, is_brief))
     found.update(_risks(plan, pillars.values(), secrecy, options))
     found.update(find_copies(pillars.values(), secrecy.known))
@@ -362,9 +360,9 @@ def _mark_pillars(records, plan, earlier, secrecy, choices):
     for record in (one for one in records if one["kind"] == "pillar"):
         place = scope_of(record), record["name"]
         pillars[place] = pillar = Pillar(record, earlier.stored(plan, *place))
-        pillar.mark(secrecy, plan.strategies.get(pillar.name) == "deep_unique", choices.restructure)
         is_order = record.get("collection_id", "").startswith(plan.master + ORDER_INFIX)
         pillar.is_placeholder = is_order and earlier.names.has_stops
+        pillar.mark(secrecy, plan.strategies.get(pillar.name) == "deep_unique", choices.restructure)
     return pillars
 
 

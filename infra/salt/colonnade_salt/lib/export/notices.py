@@ -30,13 +30,6 @@ def list_frozen(layers: list[Layer], top_proof: dict) -> list[str]:
     return [one.name for one in layers if (one.doubt or one.is_frozen) and not one.stays_in_salt]
 
 
-def find_null_placeholders(pillars: Iterable[Pillar]) -> dict[str, list[str]]:
-    """A whole secret cannot hold ``!remove``, and a plan cannot see its keys, so only the export can warn."""
-    whole = (one for one in pillars if one.is_placeholder and one.is_whole and "value" in one.record())
-    warning = "a key that you later remove from a whole secret arrives as null, unless you also remove it from"
-    return {warning: [f"{one.name} in {one.scope[1]}" for one in whole]}
-
-
 def find_forgeable(by_grains: set[str], pillars: Iterable[Pillar]) -> dict[str, set[str]]:
     """``by_grains`` has the collections whose rules test grains. Exported rules already test the master."""
     exposed = by_grains & {one.scope[1] for one in pillars if one.reasons and one.scope[0] == "collection"}

@@ -60,9 +60,11 @@ class Secrecy:
         """The reason to encrypt this pillar as a whole."""
         if self._matches([name], self._secrets):
             return "you named it"
-        if name in self._estate.encrypted and not matches_any(name, self._plain):
-            return self._estate.encrypted[name]
-        return None
+        return self._estate.encrypted[name] if self.is_encrypted_whole(name) else None
+
+    def is_encrypted_whole(self, name: str) -> bool:
+        """Whether the tree itself makes this pillar a whole secret."""
+        return name in self._estate.encrypted and not matches_any(name, self._plain)
 
     def why(self, path: tuple, scalar: object) -> str | None:
         """The reason to encrypt this field, worded to follow its path."""

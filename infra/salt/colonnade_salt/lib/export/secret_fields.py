@@ -56,6 +56,8 @@ class Pillar:
         if has_secret_key and self.is_whole and (self.stored.has_outline or not is_plain(self._outline)):
             cure = "delete that pillar" if is_plain(self._outline) else "quote its number keys, or use keep="
             self.problems.append(f"one of its keys contains a secret, but only its values can be encrypted: {cure}")
+        if self.is_placeholder and self.is_whole and "value" in self.record():
+            self._refuse_placeholder(may_show_keys=not (has_secret_key or secrecy.is_encrypted_whole(self.name)))
         self.is_opening = may_open and not (self.is_whole or self.is_one_secret)
         self.problems.extend(self._find_exposed())
 
@@ -107,6 +109,14 @@ class Pillar:
         self.reasons.add(f"it {why}, so each value is encrypted and its keys stay readable")
         if self.stored.is_whole_secret:
             self.problems.append(f"it {why}, which its whole secret in the estate cannot hold: delete that pillar")
+
+    def _refuse_placeholder(self, may_show_keys: bool) -> None:
+        """A whole secret cannot hold ``!remove``, so a key that is later removed elsewhere would arrive as null."""
+        cure = f"leave it in its files with keep={shlex.quote(self.name)}"
+        if may_show_keys:
+            fields = shlex.quote(f"{write_path(self._root)}:*")
+            cure += f", or encrypt only its values, with restructure=True and secrets={fields} instead of its name"
+        self.problems.append(f"a whole secret cannot keep Salt's order of these keys: {cure}")
 
     def _mark_fields(self, secrecy):
         sealed = set(map(keys_of, self.stored.secret))
