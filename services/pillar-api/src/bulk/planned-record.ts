@@ -111,7 +111,10 @@ export type ImportLookup = Store & {
     minionRefs: readonly { master: string; id: string }[],
     pick: EstateStore['pickMinions'],
   ): Promise<void>;
+  /** Replaces the prefetched inventories, which are too large to keep for a whole import. */
+  setInventories(picked: PickedInventories): void;
 };
+type PickedInventories = Awaited<ReturnType<EstateStore['pickInventories']>>;
 
 /** The tick of a record that is planned but not stored yet. */
 export const PLANNED_TICK = -1;
@@ -131,6 +134,7 @@ export function createImportLookup(store: Store): ImportLookup {
   const templates = new Map<string, TaskTemplateRecord | undefined>();
   const tasks = new Map<string, TaskRecord | undefined>();
   const plannedServices = new Set<string>();
+  let inventories: PickedInventories = new Map();
   return {
     hasService: async (id) => plannedServices.has(id) || (await store.getService(id)) !== undefined,
     getMaster: (id) => readCached(masters, id, () => store.getMaster(id)),
@@ -138,13 +142,19 @@ export function createImportLookup(store: Store): ImportLookup {
     getCollection: (id) => readCached(collections, id, () => store.getCollection(id)),
     getTask: (id) => readCached(tasks, id, () => store.getTask(id)),
     getTemplate: (id) => readCached(templates, id, () => store.getTemplate(id)),
-    // No record depends on these, so they come straight from the store.
-    getInventory: (master, id) => store.getInventory(master, id),
+    // No record depends on these, so they ignore the planned changes.
+    getInventory: async (master, id) =>
+      inventories.has(`${master}/${id}`)
+        ? inventories.get(`${master}/${id}`)
+        : await store.getInventory(master, id),
     getService: (id) => store.getService(id),
     getSchema: (id) => store.getSchema(id),
     async readMinions(minionRefs, pick) {
       const keys = new Set(minionRefs.map(({ master, id }) => `${master}/${id}`)).difference(minions);
       for (const [key, minion] of await pick([...keys])) minions.set(key, minion);
+    },
+    setInventories(picked) {
+      inventories = picked;
     },
     recordChange(change) {
       if (change.kind === 'service.put') plannedServices.add(change.record.id);

@@ -26,9 +26,12 @@ test('prefetched records need no further query, and other records are still foun
     createPillar(minionTarget('web-1', 'm1'), 'port'),
     createPillar(minionTarget('web-1', 'm1'), 'unnamed'),
     createPillar(rootTarget, 'port'),
+    { kind: 'inventory.put', expect: 'absent', record: { master: 'm1', id: 'web-1', facts: {} } },
   ];
   await store.write({ mutations, events: [], by: 'ann', atMs: Date.now() });
-  const singleReads = [t.mock.method(store, 'findPillar'), t.mock.method(store, 'getMinion')];
+  const singleReads = (['findPillar', 'getMinion', 'getInventory'] as const).map((name) =>
+    t.mock.method(store, name),
+  );
   const batchReads = t.mock.method(store, 'pickPillars');
   const targets = [
     ...IDS.map((minion_id) => ({ tgt_type: 'minion', master: 'm1', minion_id })),
@@ -38,6 +41,8 @@ test('prefetched records need no further query, and other records are still foun
   const records = targets.map((target) =>
     zBulkRecord.parse({ kind: 'pillar', ...target, name: 'port', value: 'x' }),
   );
+  for (const minion_id of IDS)
+    records.push(zBulkRecord.parse({ kind: 'inventory', master: 'm1', minion_id, facts: {} }));
   const lookup = createImportLookup(store);
 
   const prefetched = await prefetchRecords(store, lookup, records, 'ann');
@@ -47,9 +52,11 @@ test('prefetched records need no further query, and other records are still foun
   assert.equal(await findPid(minionTarget('web-2', 'm1'), 'port'), undefined);
   assert.equal(await findPid(rootTarget, 'port'), 'root-port');
   assert.equal((await lookup.getMinion('m1', 'web-3'))?.id, 'web-3');
+  assert.equal((await lookup.getInventory('m1', 'web-1'))?.id, 'web-1');
+  assert.equal(await lookup.getInventory('m1', 'web-2'), undefined);
   assert.deepEqual(
     [...singleReads, batchReads].map(({ mock }) => mock.callCount()),
-    [0, 0, 1],
+    [0, 0, 0, 1],
   );
   assert.equal(await findPid(minionTarget('web-1', 'm1'), 'unnamed'), 'web-1-unnamed');
 });

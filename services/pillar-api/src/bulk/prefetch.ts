@@ -3,11 +3,11 @@ import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import { resolveTarget } from '../estate/target.ts';
 import type { ImportLookup, ImportRecord } from './planned-record.ts';
 
-type Store = Pick<EstateStore, 'findPillar' | 'pickPillars' | 'pickMinions'>;
+type Store = Pick<EstateStore, 'findPillar' | 'pickPillars' | 'pickMinions' | 'pickInventories'>;
 
 /**
- * Prefetches the stored counterparts of these records in a few queries instead of one or two per record. Minions are
- * cached in the lookup.
+ * Prefetches the stored counterparts of these records in a few queries instead of one or two per record. Minions and
+ * inventories are cached in the lookup.
  * @param user the owner of template defaults, unless a record names another
  * @returns a store that serves the prefetched pillars from memory and queries for any others
  * @throws ColonnadeError `unavailable`
@@ -20,6 +20,10 @@ export async function prefetchRecords(
 ): Promise<Pick<EstateStore, 'findPillar'>> {
   const minions = records.flatMap((record) => getRecordMinion(record) ?? []);
   await lookup.readMinions(minions, (keys) => store.pickMinions(keys));
+  const inventoryKeys = records.flatMap((record) =>
+    record.kind === 'inventory' ? `${record.master}/${record.minion_id}` : [],
+  );
+  lookup.setInventories(await store.pickInventories(inventoryKeys));
   const namesByScope = new Map<string, Set<string>>();
   for (const record of records.filter((candidate) => candidate.kind === 'pillar')) {
     const scope = await findScope(lookup, record, user);

@@ -62,8 +62,11 @@ export async function previewPlacements(
 ): Promise<{ minions: MinionRecord[]; warnings: string[]; records: readonly RecordChange[] }> {
   const mutations: Mutation[] = [];
   const unplacedWarnings: string[] = [];
+  const stored = await estate.store.pickMinions(
+    placements.map(({ master, minion_id: id }) => formatMinionKey({ master, id })),
+  );
   for (const { master, minion_id: id, collections } of placements) {
-    const before = await estate.store.getMinion(master, id);
+    const before = stored.get(formatMinionKey({ master, id }));
     const explicitCollections = before === undefined ? [] : getExplicitCollections(before);
     const record = {
       master,
