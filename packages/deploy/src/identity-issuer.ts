@@ -16,11 +16,14 @@ export function changesIdentityIssuer(
   return installed.some(({ part, files }) => part === 'crypto-kms' && !setsIssuer(files.start ?? '', url));
 }
 
+/** Returns the effect to confirm. */
 export function warnAboutNewIdentityIssuer(
   site: Pick<Installation, 'url' | 'print'>,
   installed: readonly InstalledInstance[],
-): void {
-  if (changesIdentityIssuer(site, installed)) printWarning(site);
+): string[] {
+  if (!changesIdentityIssuer(site, installed)) return [];
+  printWarning(site);
+  return ["end every workload identity by changing the API's address"];
 }
 
 /** `deploy files` cannot see what runs, so it goes by the files in `dir`. Call this before replacing them. */

@@ -174,7 +174,7 @@ export async function planDeployment(
   // Growing installs every process again, and takes its data along.
   const kept = movesData ? [] : installed;
   const uncheckedEffects = await checkUpgrade(site, upgrade);
-  warnAboutNewIdentityIssuer(site, installed);
+  const issuerEffects = warnAboutNewIdentityIssuer(site, installed);
   warnAboutOldCa(site);
   warnIfSaltRejectsCa(site);
   await warnAboutPlacement(site, kept);
@@ -202,6 +202,7 @@ export async function planDeployment(
       ...findings.map(({ effect }) => effect),
       ...warnAboutUninstalledData(site, records),
       ...uncheckedEffects,
+      ...issuerEffects,
     ],
     renewed,
     replaced,

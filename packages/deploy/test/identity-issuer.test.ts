@@ -17,6 +17,13 @@ test('warns only if the address differs from the installed issuer', () => {
   assert.equal(collectWarnings('https://b:8443', []), '');
 });
 
+test('apply must confirm a new address, and only that', () => {
+  const kms = { part: 'crypto-kms', files: { start: "export KMS_IDENTITY_ISSUER='https://a:8443'\n" } };
+  const listEffects = (url: string) => warnAboutNewIdentityIssuer({ url, print() {} }, [kms] as never);
+  assert.match(listEffects('https://b:8443').join(), /end every workload identity/u);
+  assert.deepEqual(listEffects('https://a:8443'), []);
+});
+
 const PLACES = {
   Kubernetes: { size: 'small' },
   hosts: { kubernetes: undefined, image: undefined, hosts: ['a'] },
