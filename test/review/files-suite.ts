@@ -233,6 +233,14 @@ export function testEstateFiles(getStoreEnv: () => Promise<Record<string, string
     assert.match(await run('plan estate', 2), /db_url looks like a secret.*!generate.*not_secret/u);
     undo();
     await run(`pillar create db_url --collection web --value ${url} --not-secret`);
+    assert.match(await run('pull estate', 7), /- "?db_url"?\n.*pillar seal/su);
+    assert.doesNotMatch(readText(WEB), /hunter2/u);
+    const pullListed = async () => {
+      edit('estate/estate.yaml', /$/u, 'not_secret: [db_url]\n');
+      await run('pull estate');
+      edit('estate/estate.yaml', 'not_secret: [db_url]\n', '');
+    };
+    await pullListed();
     assert.match(await run('pull estate'), /warning: db_url looks like a secret.*pillar seal/u);
     edit(WEB, 'user: www', 'user: !ref db_url');
     const markdown = await run('plan estate --format markdown');
@@ -241,13 +249,13 @@ export function testEstateFiles(getStoreEnv: () => Promise<Record<string, string
     edit(WEB, 'hunter2', 'hunter3');
     await run('plan estate', 2);
     undo();
-    await run('pull estate');
+    await pullListed();
     commit('Take the URL over');
     await run('apply estate');
 
     await run(`pillar set db_url --collection web --value ${url}2 --not-secret`);
     assert.match(await run('plan estate --check', 8), /drift: .*db_url .*colonnade pull/u);
-    await run('pull estate');
+    await pullListed();
     await run('pillar seal db_url --collection web --yes');
     assert.match(await run('pull estate', 5), /if you only sealed values .* add --yes/u);
     await run('pull estate --yes');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempDisposableSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempDisposableSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -12,7 +12,7 @@ const collection = (id: string) => ({ kind: 'collection', id, name: id });
 
 /** Pulls a team's repository from a fake server. Changes to `inherited` reach the next pull. */
 async function pullTeamFolder(t: TestContext) {
-  const inherited = [collection('linux'), collection('monitoring')];
+  const inherited: object[] = [collection('linux'), collection('monitoring')];
   const server = http.createServer(({ url = '' }, response) => {
     response.setHeader('content-type', 'application/json');
     if (url.includes('/repositories/'))
@@ -32,7 +32,7 @@ async function pullTeamFolder(t: TestContext) {
     assert.equal(code, expected, `${stdout}${stderr}`);
     return `${stdout}${stderr}`;
   };
-  const pull = () => run(['pull', 'estate', '--repository', 'web'], 0);
+  const pull = (expected = 0) => run(['pull', 'estate', '--repository', 'web'], expected);
   await pull();
   return {
     inherited,
@@ -76,4 +76,21 @@ test('a PARTIAL.md without a list still works, and gets one from the next pull',
     await render();
   }
   assert.match(await pull(), /wrote.*PARTIAL\.md/u);
+});
+
+test('a pull refuses a private key or the password in a URL under any key, unless its path is listed', async (t) => {
+  const { inherited, pull, at } = await pullTeamFolder(t);
+  const form = { url: 'postgres://app:S3cret@db/x', pem: '-----BEGIN PRIVATE KEY-----\nS3cret', host: 'db' };
+  inherited.push({
+    kind: 'pillar',
+    scope: { kind: 'collection', id: 'linux' },
+    name: 'db',
+    form,
+    hidden: false,
+  });
+  const refusal = await pull(7);
+  assert.match(refusal, /"db:pem"\n.*"db:url"\nNothing was written/su);
+  assert.doesNotMatch(refusal + readFileSync(at('inherited/collections/linux.yaml'), 'utf8'), /S3cret/u);
+  appendFileSync(at('estate.yaml'), 'not_secret: [db:pem, db:url]\n');
+  assert.match(await pull(), /wrote .*linux\.yaml/u);
 });

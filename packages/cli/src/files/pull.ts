@@ -150,10 +150,10 @@ async function reportSuspectedSecrets(
   const isInFiles = createSuspectInRecordsPredicate(files.records.map(({ record }) => record));
   const { refused = [], allowed = [] } = Object.groupBy(
     records.flatMap((record) => findSuspectedSecrets(record, settings)),
-    (suspect) => (suspect.secretKeyPath === undefined || isInFiles(suspect) ? 'allowed' : 'refused'),
+    (suspect) => (isInFiles(suspect) ? 'allowed' : 'refused'),
   );
   for (const warning of new Set(allowed.map(describeStoredSuspect))) out.note(`warning: ${warning}`);
-  const paths = [...new Set(refused.flatMap(({ secretKeyPath }) => secretKeyPath ?? []))].sort();
+  const paths = [...new Set(refused.map((suspect) => suspect.secretKeyPath ?? suspect.path))].sort();
   if (paths.length === 0) return false;
   out.note(
     `Nothing was written, because ${formatQuantity(paths.length, 'plain value looks', 'plain values look')} like a secret.`,

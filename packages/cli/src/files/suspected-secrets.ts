@@ -15,7 +15,7 @@ export type SuspectedSecret = {
   secretKeyPath: string | undefined;
 };
 
-/** The only keys that stop a pull. A sharper guess only warns, so that it cannot block an estate. */
+/** A pull suggests one `not_secret` entry for everything below such a key. */
 const SECRET_KEY_PATTERN = /passw|passphrase|secret|token|(?:^|[^a-z]|api|private)(?:key|pass|pwd)$/iu;
 
 /** Finds the plain values that look like secrets, unless `not_secret` lists the path or one of its parents. */
@@ -61,7 +61,7 @@ export function createSuspectInRecordsPredicate(
   return (suspect) => existingKeys.has(getKey(suspect));
 }
 
-/** The warning for a value that a pull writes to the files. */
+/** The warning for a value that the files already have. */
 export function describeStoredSuspect({ path }: SuspectedSecret): string {
   return `${path} looks like a secret but is not encrypted. Encrypt it with "colonnade pillar seal", and then pull. If it is not a secret, list its path under not_secret in ${SETTINGS_FILE}`;
 }
