@@ -24,16 +24,13 @@ export function testOutlines(cli: () => TestCli): void {
   test('a file with tags keeps its secrets while plain fields change', async () => {
     const createOutput = await create(
       'pg',
-      'port: 5432\npassword: !secret s3 #cret\n6379: 18446744073709551615\n',
+      'port: 5432\npassword: !secret "s3" # note\n6379: 18446744073709551615\n',
     );
     assert.match(
       createOutput,
       /value +\{"port": 5432, "password": !sealed \w{12}, 6379: 18446744073709551615\}/u,
     );
-    assert.match(
-      createOutput,
-      /line 2: a comment after.*\nthe secret field password is saved: text, 2 characters/u,
-    );
+    assert.match(createOutput, /\nthe secret field password is saved: text, 2 characters/u);
     await run('pillar set pg --field port --value 5433');
     assert.equal(await run('pillar get pg --field port'), '5433\n');
     const setOutput = await run('pillar set pg --as yaml', { stdin: 'port: 1\npassword: !secret\n' });
@@ -160,6 +157,11 @@ export function testOutlines(cli: () => TestCli): void {
     assert.doesNotMatch(
       await readFile(/your edits are saved in (\S+)/u.exec(output)?.[1] ?? '', 'utf8'),
       /hunter2/u,
+    );
+    const asComment = { ...env, EDITOR: "sed -i '$a- !secret #hunter2'" };
+    assert.match(
+      await run('pillar edit users', { code: 2, env: asComment }),
+      /line 3: a comment after .*the file was deleted/su,
     );
   });
 

@@ -72,16 +72,41 @@ test('reads YAML the way Salt and imports do', async () => {
   assert.equal(extractValue((await runWithStub(args, RESPONSES)).changes), '{"mode":644,"on_boot":true}');
 });
 
-test('warns about possible YAML truncation only for secrets', async () => {
+async function createFromYaml(text: string, ...extraArgs: string[]) {
   const file = path.join(dir, 'cut.yaml');
-  await writeFile(file, 'user: a\npassword: #Xy12\n');
-  const create = (...extraArgs: string[]) =>
-    runWithStub(['pillar', 'create', 'db', '--root', '--value-file', file, ...extraArgs], RESPONSES);
+  await writeFile(file, `user: a\n${text}\n`);
+  return await runWithStub(
+    ['pillar', 'create', 'db', '--root', '--value-file', file, ...extraArgs],
+    RESPONSES,
+  );
+}
+
+test('refuses a secret that YAML would truncate or respell', async () => {
+  const wholeSecrets = ['#Xy12', 'ab #Xy12', '&Xy12 cd', '{a: ab,Xy12}', '0012_345', '1.10', 'no'];
+  const fields = ['!secret ab #Xy12', '!secret #Xy12', '{a: !secret ab,Xy12}', '!secret {value: 0012_345}'];
+  for (const [text, ...args] of [
+    ...wholeSecrets.map((text) => [text, '--secret']),
+    ...fields.map((text) => [text]),
+  ]) {
+    const { error, changes } = await createFromYaml(`password: ${text}`, ...args);
+    assert.match(String(error), /cut\.yaml, line 2: .*quote it/u, text);
+    assert.doesNotMatch(String(error).replace(dir, ''), /Xy12|345/u);
+    assert.deepEqual(changes, []);
+  }
+});
+
+test('accepts comments that cannot be part of a secret, and warns about an empty field', async () => {
+  assert.equal((await createFromYaml('password: #Xy12')).notes, '');
+  for (const [text = '', ...args] of [
+    ['port: 1 # note\npassword: !secret "ab #cd" # note'],
+    ['# note\npassword: ab#cd\npin: "0012" # note\nport: 5432\nlist: [a,b]', '--secret'],
+    ['host: !ref db:host # note', '--secret'],
+  ])
+    assert.equal((await createFromYaml(text, ...args)).changes.length, 1, text);
   assert.match(
-    (await create('--secret')).notes,
+    (await createFromYaml('password:', '--secret')).notes,
     /^warning: \S+, line 2: a field of the secret is empty\D*\n/u,
   );
-  assert.equal((await create()).notes, '');
 });
 
 test('suggests --as text for a number that exceeds 64 bits', async () => {

@@ -250,3 +250,18 @@ test('the initial bundle includes neither CodeMirror nor the YAML parser, and bo
   for (const name of ['@codemirror/view', 'style-mod', 'yaml', 'preact'])
     assert.ok(licenses.includes(name), name);
 });
+
+test('YAML that would truncate a secret cannot be saved', () => {
+  const parse = (text: string) =>
+    parseEditorContent({ text: `user: a # note\n${text}`, syntax: 'yaml' }, false);
+  for (const text of ['password: !secret ab #Xy12', 'password: !secret #Xy12']) {
+    const { value, problem } = parse(text);
+    assert.deepEqual([value, problem?.line], [undefined, 2]);
+  }
+  for (const text of [
+    'password: !secret # set by hand',
+    'password: !secret "ab #cd"',
+    'password: !secret\n#note',
+  ])
+    assert.equal(parse(text).problem, undefined, text);
+});

@@ -75,8 +75,9 @@ export function describeNormalizedScalar(
 /** Describes what YAML may have dropped from a secret, without revealing it. */
 export function describeSecretYamlOmission({ kind }: YamlOmission): string {
   const problem = {
-    empty: 'a field of the secret is empty or only a comment, and becomes null',
-    comment: 'a comment after an unquoted value is left out of the secret',
+    empty: 'a field of the secret is empty, and becomes null',
+    comment: 'a comment after an unquoted or empty value is left out of the secret',
+    comma: 'a comma inside braces ends an unquoted secret',
     anchor: 'an unused anchor is left out of the secret',
   }[kind];
   return `${problem}; to keep the whole value, quote it`;

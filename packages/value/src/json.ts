@@ -2,7 +2,6 @@
 export { stringifyOrdered } from './canonical.ts';
 export {
   describeNormalizedScalar,
-  describeSecretYamlOmission,
   describeValueShape,
   describeValueType,
   getValueType,
@@ -10,6 +9,7 @@ export {
 } from './describe.ts';
 export { escapeInvisible, formatName, getNameWarning } from './invisible.ts';
 export { orderedEntries, toOrderedObject, valuesEqualWithKeyOrder } from './key-order.ts';
+export { findMisreadSecret } from './misread-secret.ts';
 export { parseValue } from './parse.ts';
 export {
   asExactText,

@@ -78,7 +78,7 @@ test('reports each line where YAML may have truncated a password', () => {
   const { omissions = [] } = parseUserInput([...truncatedLines, ...intactLines].join('\n'), asYaml);
   assert.deepEqual(
     omissions.map(({ line, kind }) => `${line} ${kind}`),
-    ['1 empty', '2 comment', '3 anchor', '4 empty', '5 empty'],
+    ['1 comment', '2 comment', '3 anchor', '4 comma', '4 empty', '5 empty'],
   );
 });
 

@@ -20,13 +20,15 @@ export type NormalizedScalar = {
 };
 
 /** A place where YAML may have mistaken part of a password for syntax. */
-export type YamlOmission = Pick<NormalizedScalar, 'line' | 'path'> & { kind: 'empty' | 'comment' | 'anchor' };
+export type YamlOmission = Pick<NormalizedScalar, 'line' | 'path'> & {
+  kind: 'empty' | 'comment' | 'anchor' | 'comma';
+};
 
 /** The result of parsing user input. */
 export type ParsedInput = {
   value: Value;
   respellings: readonly NormalizedScalar[];
-  /** Set only for YAML. Omissions are normal in a plain value, so only those in a secret get a warning. */
+  /** Set only for YAML. Omissions are normal in a plain value, so only those in a secret matter. */
   omissions?: readonly YamlOmission[];
   /** True if the input is only whitespace or YAML comments. */
   isEmpty: boolean;

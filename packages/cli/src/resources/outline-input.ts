@@ -58,11 +58,11 @@ export function listContentOptions(options: ContentOptions): string[] {
 export async function readPillarContent(
   out: Output,
   options: ContentOptions,
-  allowEmpty = false,
+  { allowEmpty = false, isLookup = false } = {},
 ): Promise<Value> {
   const name = MARKER_NAMES.find((option) => options[option] !== undefined);
   if (name === undefined)
-    return await readPillarValue(out, options, { isSecret: options.secret, allowEmpty });
+    return await readPillarValue(out, options, { isSecret: options.secret, isLookup, allowEmpty });
   const conflictingOption = listContentOptions(options).find((option) => option !== name);
   if (conflictingOption !== undefined)
     throw usageError(`use either --${name} or --${conflictingOption}, not both`);

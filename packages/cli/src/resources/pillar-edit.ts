@@ -2,6 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { ProposalCreated } from '@colonnade/api-client';
+import { isLookupPillar } from '@colonnade/api-client/lookups';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { decodeTextFile } from '@colonnade/contracts/text-file';
 import { runProgram } from '@colonnade/service-kit/subprocess';
@@ -28,7 +29,7 @@ import { usageErrorWithoutHelp } from '../errors.ts';
 import { NOT_SECRET_OPTION } from '../not-secret.ts';
 import type { Session } from '../session.ts';
 import { escapeText } from '../terminal/escape.ts';
-import { warnAboutOutlineRespellings } from '../terminal/input.ts';
+import { assertSecretsReadAsWritten, warnAboutOutlineRespellings } from '../terminal/input.ts';
 import { ask, canAsk, YES_OPTION } from '../terminal/prompt.ts';
 import { isWholeSecret } from '../terminal/results.ts';
 import { formatMarkerPaths } from './outline-losses.ts';
@@ -57,7 +58,7 @@ export const pillarEditCommand = defineCommand({
     }
     const before = stripGeneratedState(requirePillarOutline(pillar));
     await using draft = await openDraft(pillar.name, outlineToYaml(before), session.env);
-    const edited = await draft.edit();
+    const edited = await draft.edit(isLookupPillar(pillar));
     if (edited.isEmpty)
       throw new ColonnadeError(
         'value_invalid',
@@ -92,7 +93,7 @@ type Draft = AsyncDisposable & {
    * Reopens the editor until the file holds a valid value.
    * @throws ColonnadeError `misconfigured` if the editor fails or the user gives up
    */
-  edit(): Promise<ParsedInput>;
+  edit(isLookup: boolean): Promise<ParsedInput>;
   /** @returns the path of the kept file */
   keep(): string;
 };
@@ -104,16 +105,16 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
   await writeFile(file, text, { mode: 0o600, flag: 'wx' });
   let shouldKeep = false;
   return {
-    async edit() {
+    async edit(isLookup) {
       for (;;) {
         await runEditor(file, env);
-        const result = await readDraft(file);
+        const result = await readDraft(file, isLookup);
         if (typeof result !== 'string') return result;
         process.stderr.write(`${result}\n`);
         const reply = canAsk() ? await ask('Edit again? (yes/no) ') : 'no';
         if (reply.trim().toLowerCase().startsWith('y')) continue;
         // The draft may be in any encoding, even one that was refused.
-        if (/!secret[ \t]+[^\s#,\]}]/u.test((await readFile(file, 'latin1')).replaceAll('\0', '')))
+        if (/!secret[ \t]+(?:[^\s#,\]}]|#\S)/u.test((await readFile(file, 'latin1')).replaceAll('\0', '')))
           throw usageErrorWithoutHelp(
             'the YAML is not a valid value, and the file was deleted because it contains the text of a !secret',
           );
@@ -131,12 +132,13 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
   };
 }
 
-async function readDraft(file: string): Promise<ParsedInput | string> {
+async function readDraft(file: string, isLookup: boolean): Promise<ParsedInput | string> {
   try {
     const limits = { maxBytes: LIMITS.httpBodyBytes, maxDepth: LIMITS.valueDepth };
     const parsed = parseUserInput(decodeTextFile(await readFile(file), file), asOutlineYaml, limits);
     const problem = await removeSecrets(file, parsed.value);
     if (problem !== undefined) return problem;
+    assertSecretsReadAsWritten(file, parsed, isLookup);
     checkOutline(parsed.value, LIMITS.valueDepth);
     return parsed;
   } catch (error) {

@@ -84,7 +84,7 @@ export const PILLAR_VALUE_COMMANDS = [
       const target = requireTarget(givenOptions);
       const options = withLookupInput(name, givenOptions);
       warnIfConfusableName(out, name);
-      const content = await readPillarContent(out, options, !options.secret);
+      const content = await readPillarContent(out, options, { allowEmpty: !options.secret });
       return { ...target, name, ...(await buildNewPillarContent(out, content, options)) };
     },
     async print(session, pillar, _input, { value = null, is_secret, outline = null }) {
@@ -169,10 +169,11 @@ export const PILLAR_VALUE_COMMANDS = [
           `${pillar.name} is encrypted as a whole, so it can't be hidden: delete it, and create it again with --secret --hidden`,
           { field: '--hidden' },
         );
+      const readContent = () => readPillarContent(session.out, options, { isLookup: isLookupPillar(pillar) });
       const write = (outline: Value) => writeOutline(session, pillar, outline, { hidden, yes });
       if (keys !== undefined) {
         const before = requirePillarOutline(pillar);
-        const content = await readPillarContent(session.out, options);
+        const content = await readContent();
         const value = secret ? asSecretFields(session.out, content) : content;
         await write(withUsageErrors('--field', () => setField(before, keys, value)));
         if (secret) warnAboutStringField(session.out, content, options);
@@ -180,7 +181,7 @@ export const PILLAR_VALUE_COMMANDS = [
       }
       if (hidden !== undefined && listContentOptions(options).length === 0)
         return await write(requirePillarOutline(pillar));
-      const content = await readPillarContent(session.out, options);
+      const content = await readContent();
       const value = outlineToValue(content);
       if (isWholeSecret(pillar) && hidden === undefined && value !== undefined) {
         // Send the request anyway, so that pillar-api refuses it and records the attempt.

@@ -13,6 +13,7 @@ import {
   describeSecretYamlOmission,
   describeValueShape,
   findMarkerTags,
+  findMisreadSecret,
   getNameWarning,
   isMapping,
   type NormalizedScalar,
@@ -78,13 +79,14 @@ const MAX_WARNINGS = 10;
 
 /**
  * Reads a pillar's value as an outline, and warns about anything that will not be stored as written.
+ * @param isLookup pillar-api will encrypt every field, whether or not it is marked
  * @param allowEmpty only warn about empty input, because it replaces nothing
  * @throws ColonnadeError `misconfigured` if there is no input | `too_large` | `value_invalid` with the error's location
  */
 export async function readPillarValue(
   out: NoteWriter,
   options: ValueOptions,
-  { isSecret = false, allowEmpty = false } = {},
+  { isSecret = false, isLookup = false, allowEmpty = false } = {},
 ): Promise<Value> {
   const { input: raw, source } = await readRawInput(options, isSecret);
   const format = getRequestedFormat(options) ?? (isSecret ? 'text' : undefined);
@@ -105,6 +107,7 @@ export async function readPillarValue(
   const isText = format === 'text' || (format === undefined && !/^\s*"/u.test(String(input)));
   if (isText && typeof value === 'string' && !isSecret && options.as === undefined)
     checkUnparsedYamlTags(out, source, value);
+  assertSecretsReadAsWritten(source, parsed, isSecret || isLookup);
   if (isSecret) warnAboutRespellings(out, source, parsed, true);
   else warnAboutOutlineRespellings(out, source, parsed);
   const isNewlineStripped = format === 'text' && !isEmpty && (value as string).length < input.length;
@@ -178,7 +181,20 @@ function tooLargeError(source: string): ColonnadeError {
   );
 }
 
-/** Warns about each scalar that will not be stored as written, and about anything that YAML dropped from a secret. */
+/**
+ * @param isAllSecret otherwise only the `!secret` fields are secret
+ * @throws ColonnadeError `value_invalid`
+ */
+export function assertSecretsReadAsWritten(source: string, parsed: ParsedInput, isAllSecret: boolean): void {
+  const misread = findMisreadSecret(parsed, (path) => isAllSecret || isInSecret(parsed.value, path));
+  if (misread !== undefined)
+    throw new ColonnadeError(
+      'value_invalid',
+      `${source}, line ${misread.line}: ${misread.reason}. Nothing was stored`,
+    );
+}
+
+/** Warns about each scalar that will not be stored as written, and about the empty fields of a secret. */
 export function warnAboutRespellings(
   out: NoteWriter,
   source: string,
@@ -249,10 +265,12 @@ export async function readNamedValues(
 ): Promise<NamedValue[]> {
   const { values, secrets } = options;
   const parseRows = (file: string, text: string, is_secret: boolean) => {
-    const { value: document, ...findings } = parseDocument(file, text);
+    const parsed = parseDocument(file, text);
+    const { value: document } = parsed;
     if (!isMapping(document))
       throw new ColonnadeError('value_invalid', `${file} must hold a mapping of names to values`);
-    warnAboutRespellings(out, describeSource(file), findings, is_secret);
+    if (is_secret) assertSecretsReadAsWritten(describeSource(file), parsed, true);
+    warnAboutRespellings(out, describeSource(file), parsed, is_secret);
     for (const name of Object.keys(document)) warnIfConfusableName(out, name);
     return Object.entries(document).map(
       ([name, value]): NamedValue => ({ name, value, ...(is_secret && { is_secret }) }),

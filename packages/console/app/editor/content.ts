@@ -4,11 +4,12 @@ import {
   asExactText,
   asJson,
   asText,
+  findMisreadSecret,
   type ParsedInput,
   parseUserInput,
   type Value,
 } from '@colonnade/value/json';
-import { checkOutline, describeFieldPath, listMarkers } from '@colonnade/value/outline';
+import { checkOutline, describeFieldPath, isInSecret, listMarkers } from '@colonnade/value/outline';
 import { asOutlineYaml, createKeyLineFinder, outlineToYaml } from '@colonnade/value/yaml';
 import { formatJson, isSameValue } from '../lib/values.ts';
 
@@ -56,10 +57,12 @@ export function switchSyntax(
 /**
  * Parses an outline or the value of a secret. As in the CLI, a single-line secret loses its trailing newline, which the
  * user cannot see.
+ * @param isLookup pillar-api will encrypt every field of the outline
  */
 export function parseEditorContent(
   { text, syntax, isCrlf }: EditorContent,
   isSecret: boolean,
+  isLookup = false,
 ): ParsedEditorContent {
   const exactText = (isCrlf && syntax === 'text' ? text.replaceAll('\n', '\r\n') : text).toWellFormed();
   const format = { text: isSecret ? asText : asExactText, yaml: asOutlineYaml, json: asJson }[syntax];
@@ -67,7 +70,11 @@ export function parseEditorContent(
   let parsed: ParsedInput | undefined;
   try {
     parsed = parseUserInput(exactText, format);
-    if (!isSecret) checkOutline(parsed.value, MAX_DEPTH);
+    const { value } = parsed;
+    if (!isSecret) checkOutline(value, MAX_DEPTH);
+    const misread = findMisreadSecret(parsed, (path) => isSecret || isLookup || isInSecret(value, path));
+    if (misread !== undefined)
+      return { problem: { text: `${misread.reason} (line ${misread.line})`, line: misread.line } };
     return syntax === 'yaml' && parsed.isEmpty ? { isEmpty: true } : parsed;
   } catch (error) {
     const { message, line } = error as Error & { line?: number };

@@ -72,7 +72,7 @@ export function CreatePillarForm({
   const hidden = draft.hidden || isLookup;
   const initialValue = useMemo(() => getInitialValue(task), []);
   const isSecret = choices.sort === 'secret';
-  const parsed = useMemo(() => parseEditorContent(entry, isSecret), [entry, isSecret]);
+  const parsed = useMemo(() => parseEditorContent(entry, isSecret, isLookup), [entry, isSecret, isLookup]);
   const merge = usePartialOverrideChoice(draft, initialValue, update);
   const typedValue = parsed.isEmpty ? undefined : parsed.value;
   const valueToWrite =
@@ -332,9 +332,9 @@ function getEntryForKind(
   if (entry.syntax !== 'yaml') return entry;
   // A secret is never parsed as YAML, so convert a mapping or list to JSON to preserve its type.
   const value = outlineToValue(parseEditorContent(entry, false).value ?? null);
-  return typeof value === 'object' && value !== null
-    ? formatAsEditorContent('json', value)
-    : { ...entry, syntax: 'text' };
+  if (typeof value !== 'object' || value === null) return { ...entry, syntax: 'text' };
+  // Converting would hide that YAML has misread part of the secret, so leave it for the editor to refuse.
+  return parseEditorContent(entry, true).problem ? entry : formatAsEditorContent('json', value);
 }
 
 function toBody(value: Value, isSecret: boolean, hidden: boolean): NewPillarBody {

@@ -1,10 +1,9 @@
 // Warnings about values that can be saved but may not mean what the user intended.
-import { describeNormalizedScalar, describeSecretYamlOmission, type Value } from '@colonnade/value/json';
+import { describeNormalizedScalar, type Value } from '@colonnade/value/json';
 import {
   describeFieldPath,
   findField,
   getMarkerContent,
-  isInSecret,
   listMarkers,
   outlineToValue,
 } from '@colonnade/value/outline';
@@ -16,7 +15,7 @@ export function getTextDiagnostics(
   parsed: ParsedEditorContent,
   isSecret: boolean,
 ): EditorDiagnostic[] {
-  const { value = null, problem, respellings = [], omissions = [] } = parsed;
+  const { value = null, problem, respellings = [] } = parsed;
   if (problem !== undefined) return [{ ...problem, text: `This cannot be saved: ${problem.text}` }];
   const toLineDiagnostic = (line: number, message: string): EditorDiagnostic => ({
     line,
@@ -25,14 +24,8 @@ export function getTextDiagnostics(
   const isFolded = syntax === 'yaml' && typeof value === 'string' && /^[^"'|>].*\n./su.test(text.trim());
   return [
     ...(isFolded ? [{ text: 'YAML joins these lines. To keep them, choose “Text”' }] : []),
-    ...omissions
-      .filter(({ path }) => isInSecret(value, path))
-      .map((omission) => toLineDiagnostic(omission.line, describeSecretYamlOmission(omission))),
     ...respellings.map((respelling) =>
-      toLineDiagnostic(
-        respelling.line,
-        describeNormalizedScalar(respelling, isSecret || isInSecret(value, respelling.path)),
-      ),
+      toLineDiagnostic(respelling.line, describeNormalizedScalar(respelling, isSecret)),
     ),
   ];
 }

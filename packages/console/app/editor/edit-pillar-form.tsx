@@ -93,7 +93,7 @@ function Form({
   const isSecret = isWholeSecret(base);
   const isLookup = isLookupPillar(pillar);
   const stored = getContent(pillar);
-  const parsed = useMemo(() => parseEditorContent(entry, isSecret), [entry]);
+  const parsed = useMemo(() => parseEditorContent(entry, isSecret, isLookup), [entry, isLookup]);
   const hasValue = parsed.value !== undefined && !(isSecret && parsed.isEmpty);
   const mine = hasValue ? { outline: parsed.value ?? null, hidden: draft.hidden } : undefined;
   const hasConflict = pillar.clock !== base.clock;
