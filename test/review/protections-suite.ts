@@ -203,9 +203,12 @@ export function testProtections(getStoreEnv: () => Promise<Record<string, string
       collectionIds.map((id) => `{kind: collection, id: ${id}, name: ${id}}`).join('\n---\n'),
     );
     const minion = 'PUT /masters/m1/minions/web-9';
-    assert.equal(
-      (await callApi('author', minion, { collections: collectionIds }, { 'if-none-match': '*' })).status,
-      201,
+    // Only an import can add a minion that has no room for a matching rule.
+    await run(
+      'author',
+      'import - --yes',
+      0,
+      `{kind: minion, master: m1, id: web-9, collections: [${collectionIds}]}`,
     );
     assert.ok(isHeld(await change('author', minion, { collections: [] })));
     await run('author', 'import - --yes', 5, '{kind: minion, master: m1, id: web-9, collections: []}');

@@ -319,16 +319,13 @@ describe("an operator's daily work", () => {
       'db.yaml',
       // A hundred other warnings come earlier in the file.
       `{kind: pillar, tgt_type: root, name: flags, value: [${'no, '.repeat(100)}]}\n---\n` +
-        'kind: pillar\ntgt_type: root\nname: db\nis_secret: yes\nvalue: 0012_345',
+        'kind: pillar\ntgt_type: root\nname: db\nis_secret: yes\nvalue: 12345',
     );
     const { stdout, stderr } = await cli.pipe('import db.yaml --replace-secrets --dry-run'.split(' '));
     assert.match(stdout, /secret: number/u);
-    assert.match(
-      stderr,
-      /^warning: line 7: an unquoted .*\nwarning: line \d: the secret will change from text to a number\n/u,
-    );
+    assert.match(stderr, /^warning: line \d: the secret will change from text to a number\n/u);
     assert.match(stderr, /\nwarning: line 1: the unquoted value in column 53 becomes a boolean/u);
-    assert.match(stderr, /: 3 more warnings are not shown/u);
+    assert.match(stderr, /: 2 more warnings are not shown/u);
     assert.doesNotMatch(stdout + stderr, /12_?345/u);
   });
 
@@ -339,7 +336,7 @@ describe("an operator's daily work", () => {
     assert.doesNotMatch(output, /KIND/u);
   });
 
-  test('an import warns when YAML truncates a secret, and a refused import says that it wrote nothing', async () => {
+  test('an import refuses a secret that YAML truncates, and says that it wrote nothing', async () => {
     const pillar = (name: string, extraFields: string) =>
       `kind: pillar\ntgt_type: root\nname: ${name}\n${extraFields}\n---\n`;
     const records = [
@@ -348,10 +345,10 @@ describe("an operator's daily work", () => {
       'kind: nothing',
     ];
     await writePrivateFile(cli.dir, 'cut.yaml', records.join(''));
-    assert.match(
-      await run('import cut.yaml --yes', 7),
-      /^warning: line 5: a comment after \D*\npillars: 2 new.*\nnothing was imported, .*\n$/u,
-    );
+    const { code, stdout, stderr } = await cli.pipe('import cut.yaml --yes'.split(' '));
+    assert.equal(code, 7);
+    assert.match(stdout + stderr, /line 5: a comment after .*pillars: 1 new.*\nnothing was imported, /su);
+    assert.doesNotMatch(stdout + stderr, /Xy12/u);
   });
 
   test("an editor of another scope cannot learn a secret's type", async () => {

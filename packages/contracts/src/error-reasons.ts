@@ -66,6 +66,8 @@ export const ERROR_REASONS = {
   missing_grain: {},
   /** A rule matches a minion only because its inventory says nothing about a grain. */
   unknown_grain: {},
+  /** A minion's explicit collections and the rules that match it exceed the limit on memberships. */
+  too_many_collections: {},
   /** A server lacks the user or the keys that a service needs, as it does until an installation is provisioned. */
   not_set_up: {},
   /** The store, the keyring, the streams or an inbox is lost, outdated or from another installation. `colonnade health` says which. */

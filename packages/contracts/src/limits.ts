@@ -26,7 +26,7 @@ export const LIMITS = {
   envsPerRequest: 64,
   /** Depth of the collection tree. */
   collectionDepth: 32,
-  /** Collections that a minion is explicitly assigned to. */
+  /** Collections that a minion is in, explicitly or by rule, without their ancestors. */
   collectionsPerMinion: 64,
   /** Environments listed for one master. */
   envsPerMaster: 64,

@@ -54,7 +54,14 @@ export {
 } from './rules/evaluate.ts';
 export { assumeChosenFields, isInventoryField, listRuleFields } from './rules/forgeable.ts';
 export { createRuleMatcher } from './rules/matcher.ts';
+export {
+  assertMembershipsFit,
+  countExcessMemberships,
+  isAtMembershipLimit,
+  MEMBERSHIP_LIMIT_ADVICE,
+} from './rules/membership-limit.ts';
 export { withStoredProperties } from './rules/properties.ts';
+export { getTreeRules } from './rules/tree-rules.ts';
 export {
   assertMembershipsDecided,
   canMatchMissingGrain,

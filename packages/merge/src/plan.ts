@@ -8,6 +8,7 @@ import type {
 } from '@colonnade/contracts/records';
 import { findForbiddenEnv, type PillarenvPolicy } from './entitlement.ts';
 import { type MergedRecords, mergeScopes } from './merge-scopes.ts';
+import { assertMembershipsFit } from './rules/membership-limit.ts';
 import { assertMembershipsDecided } from './rules/unknown-grains.ts';
 import { AUTO_ENV, resolveScopes } from './scopes.ts';
 import { type CollectionTree, withAncestors } from './tree.ts';
@@ -52,7 +53,7 @@ export type MergePlan =
 /**
  * Validates a request and finds the records that make up the minion's pillar. Secrets stay encrypted.
  * @throws ColonnadeError `unknown_master`, `unauthorized` (the token is no longer valid), `forbidden`, `bad_request`,
- * `value_invalid` (a membership depends on an unknown grain)
+ * `value_invalid` (a membership depends on an unknown grain, or exceeds the limit)
  */
 export function planMerge(
   view: EstateLookup,
@@ -78,6 +79,7 @@ export function planMerge(
   }
   const readFacts = () => view.inventory(minion.master, minion.id)?.facts as InventoryFacts | undefined;
   if (isMigrated) assertMembershipsDecided(minion, tree, readFacts);
+  assertMembershipsFit(minion, tree, readFacts);
   const collections = withAncestors(minion.collections, tree);
   return { kind: 'merged', envs, scopes, merged: mergeScopes(scopes, view.scope), collections };
 }

@@ -183,7 +183,7 @@ describe('a doubtful rule', () => {
   });
 
   test('gets the same warning at every entry point, but only while its condition is new', async () => {
-    const rule = { not: { field: 'properties.grains.rack', op: 'eq', value: 4 } };
+    const rule = { field: 'properties.grains.rack', op: 'eq', value: 4 };
     const warning = await preview(rule);
     assert.match(warning, /^the rule of ruled compares properties.grains.rack, which is text/u);
     const collection = { kind: 'collection', id: 'ruled', name: 'ruled', rule };

@@ -6,21 +6,17 @@ import {
   getFactGrains,
   type InventoryFacts,
   isBuiltFromGrains,
-  listRuleConditions,
   MERGE_OPTIONS_PILLAR,
   type RequestGrains,
   readOutline,
   withAbsentGrains,
-  zCollectionRule,
   zRequestGrains,
 } from '@colonnade/contracts';
 import { getExplicitCollections, joinMemberships, type MinionRecord } from '@colonnade/estate-store';
 import {
-  type CandidateMinion,
-  type CollectionTree,
-  createRuleMatcher,
   dropUnreferencedHiddenKeys,
   type EstateLookup,
+  getTreeRules,
   limitRuleMemberships,
   type MergedRecords,
   type MergePlan,
@@ -32,7 +28,6 @@ import type { CachedView } from './estate-view.ts';
 import { hasGrainReferences, readReferencedGrains } from './read-grains.ts';
 
 type Request = { master: string; minionId: string; grains?: string | undefined };
-type Rules = { testsFacts: boolean; findMatches(candidate: CandidateMinion): string[] };
 
 /**
  * Returns the plan for the stored inventory.
@@ -50,17 +45,21 @@ export function planAndCompareGrains<Plan extends MergePlan>(
     try {
       return plan(lookup);
     } catch (error) {
-      if (error instanceof ColonnadeError && error.reason === 'unknown_grain') return undefined;
+      if (
+        error instanceof ColonnadeError &&
+        (error.reason === 'unknown_grain' || error.reason === 'too_many_collections')
+      )
+        return undefined;
       throw error;
     }
   };
   const storedPlan = planIfDecided(view);
   assertPlanMatchesGrains(view, { ...request, grains: request.grains }, storedPlan, planIfDecided);
-  // Without a plan, this throws the error that names the unknown grain.
+  // Without a plan, this throws the error that says why.
   return storedPlan ?? plan(view);
 }
 
-/** An undefined plan stands for a failure that is caused by an unknown grain, which the request may supply. */
+/** An undefined plan stands for a failure that other grains may end: an unknown grain, or too many matching rules. */
 function assertPlanMatchesGrains(
   view: CachedView,
   request: Request & { grains: string },
@@ -69,7 +68,7 @@ function assertPlanMatchesGrains(
 ): void {
   if (storedPlan?.kind === 'unknown_minion') return;
   const { master, minionId: id } = request;
-  const rules = getRules(view.tree());
+  const rules = getTreeRules(view.tree());
   if (!rules.testsFacts && storedPlan && !hasGrainReferences(storedPlan.merged)) return;
   const minion = view.minion(master, id);
   const sent = parseGrains(request.grains);
@@ -162,20 +161,4 @@ function listInputs(view: EstateLookup, request: Request, merged: MergedRecords)
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
     .map(({ name, strategy, layers }) => [name, strategy, ...layers.map(({ value }) => value)]);
   return [keys, readReferencedGrains(view, request, merged) ?? null];
-}
-
-const rulesCache = new WeakMap<CollectionTree, Rules>();
-
-function getRules(tree: CollectionTree): Rules {
-  const cached = rulesCache.get(tree);
-  if (cached !== undefined) return cached;
-  const parsed = tree.records
-    .flatMap(({ id, rule }) => (rule ? { id, rule: decodeTree(zCollectionRule, parseValue(rule)) } : []))
-    .sort((a, b) => (a.id < b.id ? -1 : 1));
-  const testsFacts = parsed
-    .flatMap(({ rule }) => listRuleConditions(rule))
-    .some(({ field }) => field !== 'minion_id' && field !== 'master');
-  const rules = { testsFacts, findMatches: createRuleMatcher(parsed) };
-  rulesCache.set(tree, rules);
-  return rules;
 }

@@ -1,7 +1,12 @@
 import type { TypedApiClient } from '@colonnade/api-client';
 import { ColonnadeError, formatQuantity, getRolePermissions } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { assertMembershipsDecided, findUndecidedMemberships, needsDecryption } from '@colonnade/merge';
+import {
+  assertMembershipsDecided,
+  assertMembershipsFit,
+  findUndecidedMemberships,
+  needsDecryption,
+} from '@colonnade/merge';
 import { createProgress } from '@colonnade/service-kit/progress';
 import { fromPlain, type Value } from '@colonnade/value';
 import { EXIT, NotFoundWithHint, usageError, usageErrorWithoutHelp } from '../errors.ts';
@@ -86,6 +91,7 @@ export async function renderFromServer(session: Session, options: Options): Prom
       const { id } = minion;
       try {
         assertMembershipsDecided(minion, estate.tree, () => estate.facts.get(id));
+        assertMembershipsFit(minion, estate.tree, () => estate.facts.get(id));
         const { keys, build } = prepareMinionMerge(minion, options.env, estate.tree, getScopePillars);
         for (const record of keys.flatMap(({ layers }) => layers).filter(needsDecryption))
           await decrypt(record);

@@ -12,6 +12,7 @@ import {
   canMatchMissingGrain,
   createCollectionTree,
   getInventoryGrains,
+  isAtMembershipLimit,
   listPillarGrainPaths,
 } from '@colonnade/merge';
 import { stringifyCanonical, type Value } from '@colonnade/value';
@@ -55,7 +56,9 @@ export async function readServerEstate(
   const scopes = picked?.flatMap((minion) => listMinionScopes(minion, envs, tree));
   const pillars = await readPillars(api, scopes);
   const usesGrains =
-    records.some(canMatchMissingGrain) || pillars.some((pillar) => listPillarGrainPaths(pillar).length > 0);
+    records.some(canMatchMissingGrain) ||
+    minions.some(isAtMembershipLimit) ||
+    pillars.some((pillar) => listPillarGrainPaths(pillar).length > 0);
   const inventories = usesGrains ? await readInventories(api, master, picked) : [];
   return {
     tree,

@@ -30,7 +30,28 @@ export function listExcludingFields(rule: CollectionRule, isNegated = false): st
   return ('all' in rule ? rule.all : rule.any).flatMap((part) => listExcludingFields(part, isNegated));
 }
 
+/** Lists the conditions whose values or pattern describe the minions to leave out. */
+export function listExclusions(rule: CollectionRule, isNegated = false): RuleCondition[] {
+  if ('not' in rule) return listExclusions(rule.not, !isNegated);
+  if ('field' in rule) return (rule.op === 'ne') === isNegated ? [] : [rule];
+  return ('all' in rule ? rule.all : rule.any).flatMap((part) => listExclusions(part, isNegated));
+}
+
+/** Lists the values that a condition tests for equality. */
+export function listComparedValues(condition: RuleCondition): readonly RuleValue[] {
+  if (condition.op === 'in') return condition.values;
+  return condition.op === 'eq' || condition.op === 'ne' ? [condition.value] : [];
+}
+
 const SUBNET = /^(?:[\d*]+(?:\.[\d*]+){3}|[\da-f]*:[\da-f:]*)\/\d{1,3}$/iu;
+
+export const SUBNET_ADVICE =
+  'Write a pattern such as 10.1.0.* for each part of the subnet, and join them with "any"';
+
+export function namesSubnet(condition: RuleCondition): boolean {
+  const operands = 'pattern' in condition ? [condition.pattern] : listComparedValues(condition);
+  return operands.some((operand) => SUBNET.test(String(operand)));
+}
 
 /** Warns of patterns that are valid, but were probably meant as subnets. */
 export function getSubnetPatternWarnings(rule: CollectionRule): string[] {
@@ -38,7 +59,6 @@ export function getSubnetPatternWarnings(rule: CollectionRule): string[] {
     'pattern' in condition && SUBNET.test(condition.pattern) ? condition.field : [],
   );
   return [...new Set(fields)].map(
-    (field) =>
-      `the pattern for ${field} looks like a subnet, but patterns match only text. Write one such as 10.1.0.* for each part of the subnet, and join them with "any"`,
+    (field) => `the pattern for ${field} looks like a subnet, but patterns match only text. ${SUBNET_ADVICE}`,
   );
 }

@@ -27,6 +27,7 @@ import type { ExchangeGateway } from '../subscriptions/exchange.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { withImpliedSecrecy } from './implied-secrecy.ts';
 import { createMergeWarningCollector } from './merge-warnings.ts';
+import { assertSecretsReadAsWritten } from './misread-secrets.ts';
 import { getRecordIdentity, planRecord, withLineNumber } from './plan.ts';
 import { createImportLookup, type PlannedRecordWithLine, toRecordChange } from './planned-record.ts';
 import { prefetchRecords } from './prefetch.ts';
@@ -106,6 +107,7 @@ export async function importEstate(
   const mergeWarnings = createMergeWarningCollector(showsEffects);
   const services: ImportedService[] = [];
   let isExport = false;
+  let hasInventories = false;
   const onWholeExport = () => {
     isExport = true;
     options.onWholeExport?.();
@@ -118,6 +120,7 @@ export async function importEstate(
         for (const { line, planned } of steps) reporter.add(line, planned);
         const unneeded: CheckedChange[] = [];
         for (const { line, planned } of steps) {
+          hasInventories ||= planned.kind === 'inventory';
           if (planned.change === undefined) continue;
           if (planned.change.kind === 'service.put') services.push({ line, record: planned.change.record });
           const mutation =
@@ -143,7 +146,7 @@ export async function importEstate(
     reporter.warn(await findRemovedTypeWarnings(store, services));
     if (records.some(({ kind }) => kind === 'schema') || (await usesReviews(store)))
       for (const shelved of shelf.takeAll()) keep(shelved);
-    const bulk = { records, audited: [], isExport };
+    const bulk = { records, audited: [], isExport, hasInventories };
     const change = { door: 'import', actor, mutations, bulk, showsEffects, signal } as const;
     const outcome = await estate.preview(change);
     for (const problem of outcome.faults) if (problem.isRefused) rejectImport(problem, dryRun, reporter);
@@ -272,6 +275,7 @@ async function* planRecords(
       truncationCheck.count();
       if (record instanceof ColonnadeError) throw record;
       guess?.read(record);
+      if ('record' in entry) assertSecretsReadAsWritten(record, entry);
       const planned = await planRecord(
         planning,
         record.kind === 'pillar' ? await withImpliedSecrecy(planning, record) : record,

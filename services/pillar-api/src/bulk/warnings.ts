@@ -13,10 +13,7 @@ import {
   getNameWarning,
   stringifyCanonical,
   type Value,
-  type ValueObject,
-  type YamlOmission,
 } from '@colonnade/value';
-import { getMarkerTag } from '@colonnade/value/outline';
 import type { KmsClient } from '../kms/kms.ts';
 import { fetchSecretTypes } from '../secrets/secret-types.ts';
 import { checkRemovedTypes } from '../subscriptions/warnings.ts';
@@ -45,13 +42,6 @@ export function findRecordWarnings(
   if (record.kind !== 'pillar')
     return [...ruleWarnings.map((detail) => ({ line, detail, isAboutSecret })), ...respellingWarnings];
   const isEmpty = isAboutSecret && (record.value === null || record.value === '');
-  const isInSecret = ({ path = [] }: YamlOmission) => {
-    if (record.outline === undefined) return isAboutSecret;
-    const field = path
-      .slice(path.indexOf('outline') + 1)
-      .reduce<Value | undefined>((node, step) => (node as ValueObject | null)?.[step], record.outline);
-    return getMarkerTag(field) === '!secret';
-  };
   const details = [
     getNameWarning(record.name),
     isEmpty ? 'the secret is empty' : undefined,
@@ -60,7 +50,7 @@ export function findRecordWarnings(
   ];
   return [
     ...details.flatMap((detail) => (detail === undefined ? [] : [{ line, detail, isAboutSecret }])),
-    ...omissions.filter(isInSecret).map((omission) => ({
+    ...(isAboutSecret && record.outline === undefined ? omissions : []).map((omission) => ({
       line: omission.line,
       detail: describeSecretYamlOmission(omission),
       isAboutSecret: true,

@@ -98,6 +98,8 @@ export type ChangeRequest = EstateWrite & {
         audited: readonly ChangedObject[];
         /** The file is the export of a whole estate. */
         isExport?: boolean;
+        /** The file has inventories, even if none of them changes. */
+        hasInventories?: boolean;
         offer?(): ProposableWrite;
       }
     | undefined;
@@ -187,6 +189,14 @@ export type ChangeProblem = {
   error: ColonnadeError;
 };
 
+/** `excess` counts the collections whose rule matches the minion, but for which it has no room. */
+export type CrowdedMinion = {
+  minion: MinionRecord;
+  facts: InventoryFacts | undefined;
+  /** `before` is undefined for a new minion. */
+  excess: { before: number | undefined; after: number };
+};
+
 /** The result of evaluating a change, computed once and shared by the checks, the preview and the write. */
 export type ChangeEvaluation = Required<EstateWrite> & {
   /**
@@ -205,6 +215,8 @@ export type ChangeEvaluation = Required<EstateWrite> & {
    * it, and those that it would be in by rule.
    */
   matches?: readonly { minion: MinionRecord; held: readonly string[]; collections: readonly string[] }[];
+  /** The minions that exceed the limit on memberships, before or after the change. */
+  crowded?: readonly CrowdedMinion[] | undefined;
   /** The names of the changed grains that their minions' pillars refer to. */
   changedGrains?: ReadonlySet<string>;
   /** For a team, only what it may see. `faults` covers all minions. */

@@ -65,10 +65,15 @@ export const ENTRY_POINT_RULES: Readonly<Record<ChangeEntryPoint, EntryPointRule
     except: { references: 'warn', certificates: 'report' },
   },
   rule: { changes: "setting or removing a collection's rule", except: { ...REPORT, references: 'warn' } },
-  inventory: { changes: 'an inventory', except: { ...REPORT, lookupLoss: 'skip' }, passesHarmless: true },
+  inventory: {
+    changes: 'an inventory',
+    // Refusing it would leave the minion with the pillar for its old facts.
+    except: { ...REPORT, lookupLoss: 'skip', membershipLimit: 'warn' },
+    passesHarmless: true,
+  },
   minion: {
     changes: 'moving, renaming or deleting a minion',
-    except: { ...REPORT, lookupLoss: 'skip', lookupStorage: 'skip' },
+    except: { ...REPORT, lookupLoss: 'skip', lookupStorage: 'skip', membershipLimit: 'warn' },
   },
   task: { changes: 'tasks, templates and their defaults', except: SKIP, saltNames: 'written' },
   // A rotated value has the same shape as the old one.
@@ -89,6 +94,7 @@ export const ENTRY_POINT_RULES: Readonly<Record<ChangeEntryPoint, EntryPointRule
       lookupStorage: 'skip',
       recipeLimit: 'skip',
       certificateNames: 'skip',
+      membershipLimit: 'skip',
     },
     isAutomatic: true,
   },

@@ -17,6 +17,7 @@ import { assertChecksPassed, runChangeChecks } from './checks/run.ts';
 import type { MinionComparisonDeps } from './compare.ts';
 import { compareForCaller, getTeamViewer } from './compare-for-caller.ts';
 import { computeLookupBasis, computeWriteBasis, mergeWriteBases } from './conflict-claims.ts';
+import { announceCrowdedMinions } from './crowded-minions.ts';
 import { getCheckEnforcementLevels, getEntryPointRules, isCheckEnforced } from './entry-points.ts';
 import { combineEvents, deriveEvents } from './events.ts';
 import { addGrainChangeEffects } from './grains.ts';
@@ -79,7 +80,12 @@ export async function checkRecords(deps: EvaluateDeps, change: ChangeRequest): P
     records,
     pillars: filterChangesByKind(records, 'pillar'),
     // If a minion's memberships also change, a later event lists the new ones.
-    events: [...grains.events, ...undecidedEvents, ...(isComplete ? [] : deriveEvents({ records }))],
+    events: [
+      ...grains.events,
+      ...undecidedEvents,
+      ...announceCrowdedMinions({ ...completed, records }),
+      ...(isComplete ? [] : deriveEvents({ records })),
+    ],
     basis: mergeWriteBases(
       grains.basis,
       pinsMembers && completed.matchedAt === undefined ? undefined : ruleBasis,
@@ -145,6 +151,7 @@ export async function checkEffectsOnMinions(
   const subject = {
     ...buildCheckSubject(deps.store, change, { ...fullWrite, effects }),
     ...checked,
+    crowded: outcome.crowded,
     onLookupsCompared() {
       hasComparedLookups = true;
     },

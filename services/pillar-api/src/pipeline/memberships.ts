@@ -5,6 +5,7 @@ import {
   type MinionRecord,
   type Mutation,
 } from '@colonnade/estate-store';
+import { isAtMembershipLimit } from '@colonnade/merge';
 import { readMinions } from '../effects/estate-diff.ts';
 import { batchKeys } from '../effects/key-batches.ts';
 import {
@@ -24,11 +25,15 @@ import {
 import { buildMembershipWrite, changesMemberships, matchRules } from '../minions/membership/reconcile.ts';
 import { getRuleSet } from '../minions/membership/rule-set.ts';
 import { formatMinionKey } from '../minions/reach.ts';
+import { type FullMinion, findCrowdedMinions } from './crowded-minions.ts';
 import { deletesCollection } from './stage.ts';
 
 type Store = Estate['store'];
 
-type CompletedMemberships = Pick<ChangeEvaluation, 'mutations' | 'ruled' | 'matchedAt' | 'matches'> & {
+type CompletedMemberships = Pick<
+  ChangeEvaluation,
+  'mutations' | 'ruled' | 'matchedAt' | 'matches' | 'crowded'
+> & {
   minions?: Map<string, MinionRecordChange>;
 };
 
@@ -66,17 +71,25 @@ export async function addRuleMembershipChanges(
   const { stored, written, factsByKey } = await readMutatedMinions(store, mutations);
   const matches: NonNullable<ChangeEvaluation['matches']>[number][] = [];
   const changes: ReturnType<typeof matchRules>[] = [];
-  const match = (candidate: MinionWithFacts) => {
+  const fullMinions: FullMinion[] = [];
+  const match = (candidate: MinionWithFacts, storedMinion: MinionRecord | undefined) => {
     const matched = matchRules(candidate, ruleSet);
     if (showsMatches)
       matches.push({ minion: matched.minion, held: matched.matchedIds, collections: matched.collections });
     if (changesMemberships(matched)) changes.push(matched);
+    const memberships = joinMemberships(getExplicitCollections(matched.minion), matched.collections);
+    if (isAtMembershipLimit(memberships) || (storedMinion && isAtMembershipLimit(storedMinion)))
+      fullMinions.push({ ...matched, before: storedMinion });
   };
   for (const [key, minion] of new Map([...stored, ...written]))
-    if (minion !== undefined) match({ minion, facts: factsByKey.get(key) });
+    if (minion !== undefined) match({ minion, facts: factsByKey.get(key) }, stored.get(key));
   for await (const candidate of readAffectedMinions(store, showsMatches ? after : changedRules))
-    if (!stored.has(formatMinionKey(candidate.minion))) match(candidate);
-  if (bulk) return { ...unchanged, matchedAt, ruled: buildMembershipWrite(changes) };
+    if (!stored.has(formatMinionKey(candidate.minion))) match(candidate, candidate.minion);
+  const crowded =
+    fullMinions.length === 0
+      ? []
+      : await findCrowdedMinions(store, getRuleSet(storedCollections), fullMinions);
+  if (bulk) return { ...unchanged, matchedAt, crowded, ruled: buildMembershipWrite(changes) };
 
   const byRule = new Map(changes.map(({ minion, collections }) => [formatMinionKey(minion), collections]));
   const complete = (mutation: Mutation): Mutation => {
@@ -97,7 +110,14 @@ export async function addRuleMembershipChanges(
   const ruled = buildMembershipWrite(changes.filter(({ minion }) => !written.has(formatMinionKey(minion))));
   // A proposal's stored events list the memberships as they were when it was created.
   if (proposal !== undefined) ruled.events = buildMembershipWrite(changes).events;
-  return { mutations: mutations.map(complete), ruled, matchedAt, matches, minions: new Map(minions) };
+  return {
+    mutations: mutations.map(complete),
+    ruled,
+    matchedAt,
+    matches,
+    crowded,
+    minions: new Map(minions),
+  };
 }
 
 /** Returns the minions that the mutations write, each with tick 0. Deleted minions map to undefined. */

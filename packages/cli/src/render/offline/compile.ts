@@ -1,5 +1,6 @@
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
+  assertMembershipsFit,
   buildMinionNameFacts,
   getInventoryGrains,
   limitRuleMemberships,
@@ -63,6 +64,7 @@ export function createPillarCompiler(
   function compile(minion: MinionToRender) {
     const { master, id, grains } = minion;
     const collections = listCollections(minion);
+    assertMembershipsFit({ master, id, collections }, tree, () => grains && buildInventory(grains));
     const facts = buildMinionNameFacts(master, id);
     const scopes = new Map<string, readonly SimulatedStoredPillar[]>();
     const { keys, build } = prepareMinionMerge({ master, id, collections }, envs, tree, (scope) =>

@@ -23,7 +23,7 @@ import {
   fillCertificateRecipeNames,
   parseGenerateRecipe,
 } from '@colonnade/merge';
-import { compareCodePoints } from '@colonnade/value';
+import { compareCodePoints, stringifyCanonical, type Value } from '@colonnade/value';
 import {
   describeFieldPath,
   getMarkerContent,
@@ -97,7 +97,14 @@ export async function readFileEstate(folder: string, signal: AbortSignal): Promi
     notes: files.notes,
     collections: [...parents.keys()],
     tree: createCollectionTree(
-      collections.map(({ id, name, parent }) => ({ id, name, parentId: parent, owner: OWNER, tick: 0 })),
+      collections.map(({ id, name, parent, rule }) => ({
+        id,
+        name,
+        parentId: parent,
+        owner: OWNER,
+        ...(rule && { rule: stringifyCanonical(rule as Value) }),
+        tick: 0,
+      })),
     ),
     rules: collections.flatMap(({ id, rule }) => (rule === undefined ? [] : { id, rule })),
     // A service has no Salt tree.

@@ -1,5 +1,6 @@
 import { decodeTree, type InventoryFacts, LIMITS, zInventoryFacts } from '@colonnade/contracts';
 import type { Clock, CollectionRecord, MinionRecord } from '@colonnade/estate-store';
+import { isAtMembershipLimit } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
 import type { Estate } from '../../estate/estate.ts';
 import { readClockAndChangedKeys } from '../../estate/read-snapshot.ts';
@@ -34,17 +35,21 @@ export async function* readMinionsWithFacts(
   }
 }
 
-/** Yields the minions that are in one of these collections by rule, or that match its rule. No other can be affected. */
+/**
+ * Yields the minions that are in one of these collections by rule, that match its rule, or that may have had no room
+ * for it. No other can be affected.
+ */
 export async function* readAffectedMinions(
   store: Store,
   collections: CollectionRecordsById,
 ): AsyncGenerator<MinionWithFacts> {
   if (collections.size === 0) return;
   const { findMatches, hasRules } = getRuleSet(toSortedCollections(collections));
-  const isMember = ({ byRule = [] }: MinionRecord) => byRule.some((id) => collections.has(id));
-  for await (const page of readMinionsWithFacts(store, undefined, (minion) => hasRules || isMember(minion)))
+  const mayLeave = (minion: MinionRecord) =>
+    isAtMembershipLimit(minion) || (minion.byRule ?? []).some((id) => collections.has(id));
+  for await (const page of readMinionsWithFacts(store, undefined, (minion) => hasRules || mayLeave(minion)))
     yield* page.filter(
-      ({ minion, facts }) => isMember(minion) || findMatches({ ...minion, facts }).length > 0,
+      ({ minion, facts }) => mayLeave(minion) || findMatches({ ...minion, facts }).length > 0,
     );
 }
 

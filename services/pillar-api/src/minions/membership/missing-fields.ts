@@ -9,26 +9,38 @@ export const GRAIN_FIELD_PREFIX = 'properties.grains.';
 /** Looking for similar names is slow, and inventories are much alike. */
 const MAX_COMPARED_INVENTORIES = 1000;
 
+type MissingField = {
+  /** The field that was probably meant. */
+  similar?: string | undefined;
+  /** Whether the field is a key of a grain that some inventory has. */
+  isInSentGrain?: boolean;
+};
+
 /**
  * Stops reading inventories as soon as it has seen every field. Other fields than properties can't be misspelled.
- * @returns each missing field with the one that was probably meant, or nothing if there are no inventories
+ * @returns the missing fields, or nothing if there are no inventories
  */
 export async function findMissingFields(
   fields: readonly string[],
   allFacts: AsyncIterable<InventoryFacts>,
-): Promise<Map<string, string | undefined>> {
-  const missing = new Map<string, string | undefined>();
-  for (const field of fields) if (field.startsWith('properties.')) missing.set(field, undefined);
+): Promise<Map<string, MissingField>> {
+  const missing = new Map<string, MissingField>();
+  for (const field of fields) if (field.startsWith('properties.')) missing.set(field, {});
   if (missing.size === 0) return missing;
   let count = 0;
   for await (const facts of allFacts) {
     count += 1;
-    for (const [field, similar] of missing) {
+    for (const [field, hints] of missing) {
       // A list may be empty everywhere.
       const path = field.replace(/\._(?:\d+|length)(?:\..*)?$/u, '');
-      if (hasField(facts, path)) missing.delete(field);
-      else if (similar === undefined && count <= MAX_COMPARED_INVENTORIES)
-        missing.set(field, findSimilarField(facts, path));
+      if (hasField(facts, path)) {
+        missing.delete(field);
+        continue;
+      }
+      if (count <= MAX_COMPARED_INVENTORIES) hints.similar ??= findSimilarField(facts, path);
+      hints.isInSentGrain ||=
+        field.startsWith(GRAIN_FIELD_PREFIX) &&
+        getInventoryFact(field.split('.', 3).join('.'), facts) !== undefined;
     }
     if (missing.size === 0) break;
   }

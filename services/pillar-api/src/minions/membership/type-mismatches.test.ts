@@ -10,8 +10,8 @@ test('the search for a field stops reading inventories when its time is up', asy
     controller.abort();
     return { rows: [], next: pages < 3 ? 'more' : undefined };
   };
-  const rules = [{ id: 'web', conditions: [{ field: 'properties.rack', op: 'exists' }] }] as const;
-  await assert.rejects(findTypeMismatches({ listInventories }, rules, [], controller.signal), {
+  const conditions = [{ field: 'properties.rack', op: 'exists' }] as const;
+  await assert.rejects(findTypeMismatches({ listInventories }, conditions, [], controller.signal), {
     name: 'AbortError',
   });
   assert.equal(pages, 1);

@@ -6,6 +6,7 @@ import { lookupLossCheck } from './lookup-loss.ts';
 import { lookupNameCheck } from './lookup-names.ts';
 import { lookupStorageCheck } from './lookup-storage.ts';
 import { lookupCheck } from './lookups.ts';
+import { membershipLimitCheck } from './membership-limit.ts';
 import { missingFieldCheck } from './missing-fields.ts';
 import { newReadersCheck } from './new-readers.ts';
 import { orchestrationCheck } from './orchestrations.ts';
@@ -42,6 +43,7 @@ export const CHANGE_CHECKS: readonly ChangeCheck[] = [
   unknownGrainCheck,
   missingFieldCheck,
   ruleFieldCheck,
+  membershipLimitCheck,
   renamedScopeCheck,
   orchestrationCheck,
   lookupCheck,

@@ -41,7 +41,7 @@ export type ChangeCheckDeps = {
 
 export type CheckSubject = Pick<ChangeRequest, 'door' | 'actor' | 'bulk' | 'proposal' | 'showsEffects'> & {
   signal?: AbortSignal | undefined;
-} & Pick<ChangeEvaluation, 'records' | 'mutations' | 'effects'> & {
+} & Pick<ChangeEvaluation, 'records' | 'mutations' | 'effects' | 'crowded'> & {
     /** The rights of the team that will read the result. Undefined for other callers. */
     viewer?: Rights | undefined;
     /** The effects that this team may read. Error messages must describe no others. */
@@ -65,4 +65,12 @@ export function getVisiblePillarNames({ actor, bulk, records }: CheckSubject): V
   return filterChangesByKind(records, 'pillar').flatMap(({ before, after }) =>
     [before?.name ?? [], after?.name ?? []].flat(),
   );
+}
+
+/**
+ * Whether a doubtful rule gets only a warning. An export, or an import that brings its own inventories, may be a restore
+ * or the exact translation of a pillar tree. A stored proposal has passed the checks already.
+ */
+export function acceptsDoubtfulRules({ bulk, proposal }: CheckSubject): boolean {
+  return bulk?.isExport === true || bulk?.hasInventories === true || proposal !== undefined;
 }

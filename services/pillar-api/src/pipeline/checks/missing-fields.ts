@@ -8,17 +8,14 @@ import { parseValue } from '@colonnade/value';
 import { filterChangesByKind } from '../../estate/pipeline-types.ts';
 import { readAllFacts } from '../../minions/membership/all-facts.ts';
 import { findMissingFields, GRAIN_FIELD_PREFIX } from '../../minions/membership/missing-fields.ts';
-import type { ChangeCheck, ChangeFinding } from './check.ts';
+import { acceptsDoubtfulRules, type ChangeCheck, type ChangeFinding } from './check.ts';
 
-/**
- * An export, or an import that brings its own inventories, may be a restore, so it gets only warnings. So does a stored
- * proposal, which has passed the check already.
- */
 export const missingFieldCheck: ChangeCheck = {
   name: 'missingFields',
   finds: 'a rule that tests a property that no inventory has',
   reads: 'minions',
-  async run({ store }, { records, mutations, bulk, proposal, viewer, signal }) {
+  async run({ store }, subject) {
+    const { records, mutations, viewer, signal } = subject;
     const changed = filterChangesByKind(records, 'collection').filter(
       ({ before, after }) => before?.rule !== after?.rule,
     );
@@ -36,18 +33,18 @@ export const missingFieldCheck: ChangeCheck = {
     const incomingFacts = mutations.flatMap((mutation) =>
       mutation.kind === 'inventory.put' ? [mutation.record.facts] : [],
     );
-    const onlyWarns = bulk?.isExport || incomingFacts.length > 0 || proposal !== undefined;
     const fields = tests.map(({ field }) => field);
     const missing = await findMissingFields(fields, readAllFacts(store, incomingFacts, signal));
     return tests
       .filter(({ field }) => missing.has(field))
       .map(({ id, field, excludes }): ChangeFinding => {
-        const isGrain = field.startsWith(GRAIN_FIELD_PREFIX);
+        // A grain that no minion has is either absent, or left to the check for unknown grains.
+        const isGrainMissing = field.startsWith(GRAIN_FIELD_PREFIX) && !missing.get(field)?.isInSentGrain;
         // A team may not see other teams' inventories.
-        const similar = viewer ? undefined : missing.get(field);
+        const similar = viewer ? undefined : missing.get(field)?.similar;
         const problem = `the rule of ${id} tests ${field}, but no inventory has this field`;
-        const advice = adviseOnName(similar, isGrain);
-        if (!excludes || isGrain || onlyWarns)
+        const advice = adviseOnName(similar, isGrainMissing);
+        if (!excludes || isGrainMissing || acceptsDoubtfulRules(subject))
           return { detail: `${problem}, so the test gives the same result for every minion. ${advice}` };
         const detail = `${problem}, so the test would exclude nobody. ${advice}${similar ? '' : '.'} If the name is right, first send an inventory that has it, even as null`;
         return { detail, error: new ColonnadeError('unprocessable', detail) };

@@ -1,33 +1,12 @@
 import assert from 'node:assert/strict';
-import { Readable } from 'node:stream';
-import { type TestContext, test } from 'node:test';
-import { startCall } from '@colonnade/contracts';
-import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
-import { tempDir } from '@colonnade/test-support/temp';
+import { test } from 'node:test';
+import type { Mutation } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
-import { computeRights, type Principal } from '../../auth/authenticate.ts';
-import { exportEstate } from '../../bulk/export.ts';
-import { importEstate } from '../../bulk/import.ts';
-import { createReferenceCache } from '../../effects/reference-cache.ts';
-import { createRequestlessActor } from '../../estate/pipeline-types.ts';
-import { readClockAndChangedKeys } from '../../estate/read-snapshot.ts';
-import { type FilesPlanDeps, type FilesPlanOptions, planFiles } from '../../git/plan.ts';
+import { actor, openEstate, toCollection, toInventory, toMinion } from '../../../test/rule-estate.ts';
 import { previewMemberships, previewRule } from '../../minions/membership/preview.ts';
-import { createEstate } from '../submit.ts';
 
 const NOT_DMZ = { not: { field: 'properties.grains.site', op: 'eq', value: 'dmz' } } as const;
 const REFUSAL = /pillars would fail: the rule of safe matches m\/web only because the grain site is unknown/u;
-const actor = createRequestlessActor('ann');
-const { signal } = new AbortController();
-
-const toCollection = (rule?: object) => ({ kind: 'collection', id: 'safe', name: 'safe', rule });
-const toMinion = (id: string, collections: string[] = []) => ({
-  kind: 'minion',
-  master: 'm',
-  id,
-  collections,
-});
-const toInventory = (id: string, facts: object) => ({ kind: 'inventory', master: 'm', minion_id: id, facts });
 const FLEET = [
   { kind: 'master', id: 'm' },
   ...['web', 'siteless', 'dmz', 'mute'].map((id) => toMinion(id)),
@@ -36,46 +15,8 @@ const FLEET = [
   toInventory('dmz', { properties: { grains: { site: 'dmz' } } }),
 ];
 
-async function openEstate(t: TestContext, records: readonly object[]) {
-  const resources = new AsyncDisposableStack();
-  t.after(() => resources.disposeAsync());
-  const path = `${resources.use(await tempDir('unknown-grains')).path}/estate.sqlite`;
-  const store = resources.use(await openSqliteStore({ path }));
-  const estateDeps = {
-    store,
-    references: createReferenceCache(store),
-    newCall: () => startCall(60_000),
-    listSignInRoles: () => [],
-    createGate: () => (attempt: { commit(clearance: object): unknown }) => attempt.commit({}),
-    onWritten() {},
-    onInventoryWritten() {},
-  };
-  const estate = createEstate(estateDeps as unknown as Parameters<typeof createEstate>[0]);
-  const deps = { ...estateDeps, estate } as unknown as FilesPlanDeps;
-  const principal = {
-    sub: 'ann',
-    ...computeRights({ roles: ['admin'], scopedRoles: [] }, store),
-  } as Principal;
-  const importRecords = (...rows: readonly object[]) => {
-    const stream = Readable.from([Buffer.from(rows.map((row) => `${JSON.stringify(row)}\n`).join(''))]);
-    const flags = { dryRun: false, replaceSecrets: false, showsEffects: false, confirm: undefined };
-    return importEstate(deps, { stream, format: 'json', principal, actor, signal, ...flags });
-  };
-  const setRule = (rule: object, fields = {}) => {
-    const mutation: Mutation = {
-      kind: 'collection.rule',
-      id: 'safe',
-      expect: undefined,
-      rule: JSON.stringify(rule),
-    };
-    return estate.submit({ door: 'rule', actor, mutations: [mutation], ...fields });
-  };
-  await importRecords(...records);
-  return { store, estate, deps, principal, importRecords, setRule };
-}
-
 test('every route refuses a rule that would fail a registered minion', async (t) => {
-  const { store, estate, deps, principal, importRecords, setRule } = await openEstate(t, [
+  const { store, estate, findPlanProblems, importRecords, setRule } = await openEstate(t, [
     ...FLEET,
     toCollection(),
   ]);
@@ -83,11 +24,7 @@ test('every route refuses a rule that would fail a registered minion', async (t)
     await assert.rejects(setRule(NOT_DMZ, fields), { reason: 'unknown_grain', message: REFUSAL });
   await assert.rejects(importRecords(toCollection(NOT_DMZ)), REFUSAL);
   assert.match(String((await previewRule(estate, 'ann', 'safe', NOT_DMZ)).warnings), REFUSAL);
-  const seen = (await readClockAndChangedKeys(store)).clock.tick;
-  const head = { kind: 'head', records: 1, seen, max_deletions: 100 };
-  const request = { head, records: [{ line: 2, record: toCollection(NOT_DMZ) }], principal, actor, signal };
-  const { report } = await planFiles(deps, request as unknown as FilesPlanOptions);
-  assert.match(report.problems.map(({ detail }) => detail).join(), REFUSAL);
+  assert.match(await findPlanProblems(toCollection(NOT_DMZ)), REFUSAL);
   assert.equal((await store.getCollection('safe'))?.rule, undefined);
 });
 
@@ -166,12 +103,13 @@ test('a rule can exclude by a property that is rare, null, restored or already i
 
 test('an export restores a rule on a property that no inventory has, even if no inventory changes', async (t) => {
   const rule = excludeDmzBy('properties.zone');
-  const { store, importRecords, setRule } = await openEstate(t, [...FLEET, toCollection(rule)]);
-  await using view = await store.openView();
-  const chunks = await Array.fromAsync(exportEstate(view, { format: 'json', secrets: 'sealed' }));
+  const { store, importRecords, exportRecords, setRule } = await openEstate(t, [
+    ...FLEET,
+    toCollection(rule),
+  ]);
+  const exported = await exportRecords();
   await setRule({ field: 'master', op: 'eq', value: 'm' });
-  const lines = chunks.join('').trim().split('\n');
-  const { warnings } = await importRecords(...lines.map((line) => JSON.parse(line)));
+  const { warnings } = await importRecords(...exported);
   assert.match(JSON.stringify(warnings), /no inventory has this field/u);
   assert.match(String((await store.getCollection('safe'))?.rule), /zone/u);
 });
