@@ -39,4 +39,19 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       },
     ],
   },
+  {
+    reason: 'On a terminal, `health` begins with whether Salt gets pillars. That line stays out of a pipe.',
+    tests: [
+      {
+        file: 'test/e2e/docs-examples.long.test.ts',
+        name: 'operate/monitoring.md',
+        error: /exit code 0:\nSalt gets pillars: .*\nproblems +1\nnow +The hook 20-cmdb failed\./u,
+      },
+      {
+        file: 'test/e2e/docs-examples.long.test.ts',
+        name: 'outages.md',
+        error: /exit code 0:\nSalt gets pillars: .*\nproblems +1\nnow +crypto-kms does not answer\./u,
+      },
+    ],
+  },
 ];
