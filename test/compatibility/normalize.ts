@@ -8,7 +8,7 @@ const MASKS: readonly (readonly [RegExp, string])[] = [
   [/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z/gu, '<time>'],
   [/[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/gu, '<uuid>'],
   [
-    /\.[\da-f]{8}\.\d+\b|(?<=<uuid>)\.\d+(?=\.\d)|(?<=\b(?:clock|seen:) +)\d+|^\d+(?= {2}<time>)/gmu,
+    /\.[\da-f]{8}\.\d+\b|(?<=<uuid>)\.\d+(?=\.\d)|(?<=\b(?:clock|seen:) +)\d+|^\d+(?= {2}<time>)|^\d+(?=(?: {2}-){2} {2}known)/gmu,
     '<clock>',
   ],
   [/[\w+/]{43}=/gu, '<key>'],
@@ -95,6 +95,7 @@ const toTypePlaceholder = (value: Json) =>
 
 function mask(value: Json, key = ''): Json {
   if (VOLATILE_FIELD.test(key)) return toTypePlaceholder(value);
+  if ((key === 'at' || key === 'now') && typeof value === 'number') return '<clock>';
   // A refresh is sent a moment after its generation ends.
   if (key === 'refresh' && value === 'waiting') return 'notified';
   if (Array.isArray(value)) return value.map((item) => mask(item));

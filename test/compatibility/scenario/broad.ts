@@ -53,6 +53,12 @@ const FLEET = [
     "echo '{field: os.name, op: eq, value: Debian}' > rule.yaml; colonnade collection rule set debian --file rule.yaml --json",
   ),
   readStep('minion add east bare --collection web --dry-run'),
+  scriptStep(
+    'POST /explain/preview',
+    `curl -fsS -H "Authorization: Bearer $(cat "$COLONNADE_TOKEN_FILE")" -H 'Content-Type: application/json' \\
+  "$COLONNADE_URL/explain/preview" -d '{"master": "east", "minion_id": "bare", "collections": ["web"]}'`,
+    { writes: false },
+  ),
   writeStep('minion add east bare --collection web'),
   writeStep('minion remove east bare --collection web --yes'),
   ...readAsTextAndJson(
