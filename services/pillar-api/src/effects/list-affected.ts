@@ -6,8 +6,8 @@ import {
   estateListAffectedMinions,
   zInventoryFacts,
 } from '@colonnade/contracts';
-import type { EstateStore, MinionRecord } from '@colonnade/estate-store';
-import { includeDescendants } from '../minions/reach.ts';
+import type { EstateStore, InventoryRecord, MinionRecord } from '@colonnade/estate-store';
+import { formatMinionKey, includeDescendants } from '../minions/reach.ts';
 import type { SecretUseKeeper } from '../minions/secret-use-keeper.ts';
 import type { ReferenceCache } from './reference-cache.ts';
 import { compareInStoreOrder, listPossibleUserKeys } from './secret-users.ts';
@@ -22,7 +22,10 @@ export function createAffectedMinionsBusRoute(deps: Deps): BusRoute {
   const { store } = deps;
   return createBusRoute(estateListAffectedMinions, async ({ touched, after, limit }) => {
     const { rows, next } = await readPage(deps, touched, { after, limit });
-    const minions = await Promise.all(rows.map((minion) => readAffectedMinionInfo(store, minion)));
+    const inventories = await store.pickInventories(rows.map(formatMinionKey));
+    const minions = rows.map((minion) =>
+      toAffectedMinionInfo(minion, inventories.get(formatMinionKey(minion))),
+    );
     return { minions, ...(next === undefined ? {} : { next }) };
   });
 }
@@ -59,11 +62,10 @@ async function pickPage(
   return { rows, next: rest.length > limit ? rest[limit - 1] : undefined };
 }
 
-async function readAffectedMinionInfo(
-  store: EstateStore,
+function toAffectedMinionInfo(
   { master, id }: MinionRecord,
-): Promise<AffectedMinionInfo> {
-  const inventory = await store.getInventory(master, id);
+  inventory: InventoryRecord | undefined,
+): AffectedMinionInfo {
   const facts = inventory === undefined ? {} : decodeTree(zInventoryFacts, inventory.facts);
   return {
     master,
