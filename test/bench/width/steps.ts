@@ -67,7 +67,7 @@ const chapters = {
     'pillar deleted',
     `minion get ${MINION}`,
     `minion history ${MINION}`,
-    `minion changes ${MINION}`,
+    ...needing("its master's lookup secrets", `minion changes ${MINION}`),
     `minion list ${IN_APP}`,
     `inventory get ${MINION}`,
     'collection get t07.app1',
@@ -279,7 +279,7 @@ const chapters = {
     { ...propose('pillar set base_0 --base --field port --value 8001'), needs: 'every minion' },
     { ...APPROVE_AND_APPLY, needs: 'every minion' },
     { ...HEALTH, needs: 'every minion' },
-    'generation run --wait',
+    ...needing('every minion', 'generation run --wait'),
   ],
   policies: [
     // The protection would hold a new membership rule, and a technique too.
