@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
-import { ColonnadeError, joinOutline, startCall } from '@colonnade/contracts';
+import { ColonnadeError, joinOutline, rootTarget, startCall } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { createPillar, writeTick } from '@colonnade/test-support/estate-store/harness';
 import { tempDir } from '@colonnade/test-support/temp';
@@ -56,18 +56,30 @@ test('a field that moves to another pillar stays listed, whatever becomes of its
   assert.deepEqual(formatFindings(revealed), ['target:e revealed']);
 });
 
-test('a secret that takes the place of a deleted plain value is listed', async () => {
+test('a secret that takes the place of a deleted plain value is listed, even after a rename', async () => {
   await using dir = await tempDir('exposure');
   await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') });
-  for (const name of ['fields', 'whole']) {
+  const whole = { value: { $enc: { kid: 'k', ct_b64: 'x' } }, isSecret: true };
+  const createAndRename = async (pid: string) => {
+    await writeTick(store, createPillar(pid, whole));
+    const { tick: expectTick } = (await store.getPillar(pid)) ?? assert.fail();
+    const place = { ...rootTarget, name: `${pid}-renamed` };
+    await writeTick(store, { kind: 'pillar.move', pid, expectTick, place, value: whole.value });
+  };
+  await createAndRename('earlier');
+  for (const name of ['earlier', 'fields', 'later', 'whole']) {
     await writeTick(store, createPillar(`old-${name}`, { name, value: { a: 'text' } }));
     await writeTick(store, { kind: 'pillar.delete', pid: `old-${name}`, expectTick: undefined });
   }
-  const whole = { value: { $enc: { kid: 'k', ct_b64: 'x' } }, isSecret: true };
+  await createAndRename('later');
   await writeTick(store, createPillar('fields', buildContent('ab')), createPillar('whole', whole));
   await writeTick(store, createPillar('other', whole));
 
   const bus = { request: () => Promise.reject(new ColonnadeError('conflict', 'there is no log')) };
   const { findings } = await findUserExposure({ store, bus, call: startCall(600_000) }, 'eve', undefined);
-  assert.deepEqual(formatFindings(findings), ['fields:a was-plain', 'whole: was-plain']);
+  assert.deepEqual(formatFindings(findings).sort(), [
+    'fields:a was-plain',
+    'later-renamed: was-plain',
+    'whole: was-plain',
+  ]);
 });

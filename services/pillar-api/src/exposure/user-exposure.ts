@@ -3,6 +3,7 @@ import { type CallContext, ColonnadeError, LIMITS, remainingMs, shortenList } fr
 import type { ApiTokenRecord, EstateStore, PillarRecord, PillarVersion } from '@colonnade/estate-store';
 import { searchAudit } from '../audit/search.ts';
 import { findPersonCredentials, isTokenNamedAfter } from '../auth/person.ts';
+import { iterateRows } from '../estate/estate.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 import { describeLeftBehind, LEFT_BEHIND_FILTER, type LeftBehindStore } from './left-behind.ts';
@@ -55,6 +56,7 @@ type Search = Deps & {
   names: Set<string>;
   offers?: ProposedSecretAuthorship;
   showings?: PlainShowings;
+  deletedByName: Map<string, Promise<PillarVersion[]>>;
   findMoved: MovedFieldFinder;
   position: UserExposureCursor;
   results: Omit<ExposureResults, 'next'>;
@@ -100,6 +102,7 @@ export async function findUserExposure(
     user,
     tokens: await deps.store.listTokens(),
     names: new Set<string>(),
+    deletedByName: new Map(),
     findMoved: createMovedFieldFinder(deps.store),
     position,
     results,
@@ -203,6 +206,7 @@ async function readHistories(search: Search): Promise<string | undefined> {
       (version) => names.has(version.updatedBy) || names.has(version.createdBy),
     );
     await traceHistory(search, versions);
+    if (pillar.isSecret && couldHaveLostFields(pillar)) await traceFormerPlaces(search, pillar, versions);
     if (pillar.isSecret && versions[0]?.op !== 'create')
       results.limits.push('Retention has removed versions of some secrets, so their authors are unknown.');
   }
@@ -225,12 +229,38 @@ async function traceSuccessors(search: Search, deleted: readonly PillarVersion[]
   const pillarenv = [...new Set(deleted.map((pillar) => pillar.pillarenv))];
   const name = [...new Set(deleted.map((pillar) => pillar.name))];
   for (const secret of await store.pickPillars({ pillarenv, name, isSecret: true }))
-    for (const old of deleted) {
-      if (old.pillarenv !== secret.pillarenv || old.name !== secret.name) continue;
-      const showings = listDeletedShowings(await store.listVersions(old.pid));
-      const versions = await store.listVersions(secret.pid);
-      await tracePillar(search, versions, findShownSecrets(versions, showings));
-    }
+    for (const old of deleted)
+      if (isSamePlace(old, secret)) await traceSuccessor(search, await store.listVersions(secret.pid), old);
+}
+
+/** Does the same for a secret that has since been renamed or moved, which `traceSuccessors` can't find. */
+async function traceFormerPlaces(
+  search: Search,
+  pillar: PillarRecord,
+  versions: readonly PillarVersion[],
+): Promise<void> {
+  const { store, deletedByName } = search;
+  const former = versions.filter((version) => !isSamePlace(version, pillar));
+  for (const [name, places] of Map.groupBy(former, (version) => version.name)) {
+    const deleted = await deletedByName.getOrInsertComputed(name, () =>
+      Array.fromAsync(iterateRows((page) => store.listDeleted({ name }, page))),
+    );
+    for (const old of deleted)
+      if (places.some((place) => isSamePlace(old, place))) await traceSuccessor(search, versions, old);
+  }
+}
+
+async function traceSuccessor(
+  search: Search,
+  versions: readonly PillarVersion[],
+  deleted: PillarVersion,
+): Promise<void> {
+  const showings = listDeletedShowings(await search.store.listVersions(deleted.pid));
+  await tracePillar(search, versions, findShownSecrets(versions, showings));
+}
+
+function isSamePlace(a: PillarRecord, b: PillarRecord): boolean {
+  return a.pillarenv === b.pillarenv && a.name === b.name;
 }
 
 /** Like `tracePillar`, and includes what proposals have shown in the pillar's place. */
