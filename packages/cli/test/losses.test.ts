@@ -176,9 +176,10 @@ test('a reload accepts a repository whose last technique was deleted, but no oth
     runWithStub(['technique', 'reload', '--repository', dir.path], {
       'POST /pillars/search': { body: { items: [], next_cursor: null } },
     });
+  await mkdir(path.join(dir.path, 'techniques/c/motd/1'), { recursive: true });
+  await writeFile(path.join(dir.path, 'techniques/motd.yaml'), 'instances: one');
   commit();
   assert.match(String((await reload()).error), /has no techniques.*check --repository/u);
-  await mkdir(path.join(dir.path, 'techniques/c/motd/1'), { recursive: true });
   await writeFile(path.join(dir.path, 'techniques/c/motd/1/technique.yaml'), 'instances: one');
   commit();
   await rm(path.join(dir.path, 'techniques'), { recursive: true });

@@ -25,9 +25,10 @@ export async function readCommittedTechniques(repository: string): Promise<Repos
   return files;
 }
 
-/** Whether any commit so far has had files under techniques/. */
+/** Whether any commit so far has had a technique. */
 export async function hasHadTechniques(repository: string): Promise<boolean> {
-  return (await runGit(toGitFolder(repository), ['rev-list', '-n1', 'HEAD', '--', 'techniques'])).length > 0;
+  const args = ['rev-list', '-n1', 'HEAD', '--', 'techniques/*/technique.yaml'];
+  return (await runGit(toGitFolder(repository), args)).length > 0;
 }
 
 /**
