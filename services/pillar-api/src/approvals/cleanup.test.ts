@@ -129,6 +129,8 @@ test('a proposal keeps no plain value whose place a secret had while it was open
     value: 'sealed',
   });
   await remove('deleted');
+  // The secrets' versions are now beyond the first page of the scope's history.
+  await writeTick(store, ...Array.from({ length: 100 }, (_, i) => createPillar(`later-${i}`)));
   await closeExpiredProposals({ store, write }, { trustedNowMs: Date.now } as DateGuard);
   const { rows } = await store.listProposals('closed', { after: undefined, limit: 1 });
   assert.equal(await store.getKeptProposalContent(rows[0]?.id ?? ''), toContent('earlier', 'plain'));
