@@ -165,6 +165,17 @@ export function testOutlines(cli: () => TestCli): void {
     );
   });
 
+  test('the editor refuses a lookup secret that YAML truncates, and keeps no copy of it', async () => {
+    await create('colonnade_secret/edited', 'pin: one');
+    const edit = 'pillar edit colonnade_secret/edited';
+    assert.match(await run(edit, { env: { EDITOR: 'true' } }), /nothing was changed/u);
+    assert.match(
+      await run(edit, { code: 2, env: { EDITOR: "sed -i '$aword: ab #cd'" } }),
+      /line 2: a comment after .*the file was deleted/su,
+    );
+    await run('pillar delete colonnade_secret/edited --yes');
+  });
+
   test('undo switches between plain values and outlines, and mentions an earlier secret', async () => {
     await create('back', '{host: a}');
     await run('pillar set back --field host --text b');

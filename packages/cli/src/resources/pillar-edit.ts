@@ -114,9 +114,10 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
         const reply = canAsk() ? await ask('Edit again? (yes/no) ') : 'no';
         if (reply.trim().toLowerCase().startsWith('y')) continue;
         // The draft may be in any encoding, even one that was refused.
-        if (/!secret[ \t]+(?:[^\s#,\]}]|#\S)/u.test((await readFile(file, 'latin1')).replaceAll('\0', '')))
+        const draft = (await readFile(file, 'latin1')).replaceAll('\0', '');
+        if (isLookup || /!secret[ \t]+(?:[^\s#,\]}]|#\S)/u.test(draft))
           throw usageErrorWithoutHelp(
-            'the YAML is not a valid value, and the file was deleted because it contains the text of a !secret',
+            'the YAML is not a valid value, and the file was deleted because it may contain a secret',
           );
         shouldKeep = true;
         throw usageErrorWithoutHelp(`the YAML is not a valid value; your edits are saved in ${file}`);
