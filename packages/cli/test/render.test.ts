@@ -4,6 +4,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { LIMITS } from '@colonnade/contracts';
 import { createBundledCli } from '@colonnade/test-support/cli/harness';
 import { skipWithoutPrograms } from '@colonnade/test-support/programs';
 import { toPlain, valueFromSaltYaml } from '@colonnade/value';
@@ -177,6 +178,18 @@ const WITH_SECRETS = {
   'estate/base.yaml': SECRETS,
   'estate/collections/web.yaml': 'pillars: {nginx: !secret }',
 };
+
+test('a minion fails if its collections leave no room for a rule that matches', async (t) => {
+  const ids = Array.from({ length: LIMITS.collectionsPerMinion }, (_, i) => `c${i}`);
+  const { render } = await setUpEstate(t, {
+    ...Object.fromEntries(ids.map((id) => [`estate/collections/${id}.yaml`, 'pillars: {}'])),
+    'estate/minions/east/web-1.yaml': `collections: [${ids}]`,
+    'alma.json': '{"web-1": {"os": "AlmaLinux"}}',
+    'debian.json': '{"web-1": {"os": "Debian"}}',
+  });
+  await render('--grains alma.json');
+  assert.match(await render('--grains debian.json', 7), /web-1: .*no room for debian\./u);
+});
 
 test('stand-ins are stable, marked and usable', { skip }, async (t) => {
   const { render, readPillar, readSls, save, at, cli } = await setUpEstate(t, WITH_SECRETS);
