@@ -101,12 +101,33 @@ test('accepts comments that cannot be part of a secret, and warns about an empty
     ['port: 1 # note\npassword: !secret "ab #cd" # note'],
     ['# note\npassword: ab#cd\npin: "0012" # note\nport: 5432\nlist: [a,b]', '--secret'],
     ['host: !ref db:host # note', '--secret'],
+    ['password: !generate\n  type: password # note\n  length: 032', '--secret'],
   ])
     assert.equal((await createFromYaml(text, ...args)).changes.length, 1, text);
   assert.match(
     (await createFromYaml('password:', '--secret')).notes,
     /^warning: \S+, line 2: a field of the secret is empty\D*\n/u,
   );
+});
+
+test("a lookup secret and a task's secrets are refused too, although they have no tag", async () => {
+  const file = path.join(dir, 'untagged.yaml');
+  await writeFile(file, 'pin: ab #Xy12\n', { mode: 0o600 });
+  const pid = '0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a12';
+  const name = 'colonnade_secret/db';
+  const responses = {
+    [`GET /pillars/${pid}`]: { etag: '"x.y.1"', body: { pid, name, hidden: true, outline: null } },
+  };
+  for (const args of [
+    ['template', 'defaults', 'ship', '--secrets', file],
+    ['pillar', 'set', pid, '--value-file', file],
+    ['pillar', 'create', name, '--root', '--value-file', file],
+    ['pillar', 'create', name, '--root', '--value', 'ab #Xy12', '--as', 'yaml'],
+  ]) {
+    const { error, changes } = await runWithStub(args, responses);
+    assert.match(String(error), /line 1: a comment after .*Nothing was stored/u, args.join(' '));
+    assert.deepEqual(changes, []);
+  }
 });
 
 test('suggests --as text for a number that exceeds 64 bits', async () => {

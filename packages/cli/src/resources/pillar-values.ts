@@ -84,7 +84,8 @@ export const PILLAR_VALUE_COMMANDS = [
       const target = requireTarget(givenOptions);
       const options = withLookupInput(name, givenOptions);
       warnIfConfusableName(out, name);
-      const content = await readPillarContent(out, options, { allowEmpty: !options.secret });
+      const isLookup = getLookupName(name) !== undefined;
+      const content = await readPillarContent(out, options, { allowEmpty: !options.secret, isLookup });
       return { ...target, name, ...(await buildNewPillarContent(out, content, options)) };
     },
     async print(session, pillar, _input, { value = null, is_secret, outline = null }) {

@@ -186,7 +186,7 @@ function tooLargeError(source: string): ColonnadeError {
  * @throws ColonnadeError `value_invalid`
  */
 export function assertSecretsReadAsWritten(source: string, parsed: ParsedInput, isAllSecret: boolean): void {
-  const misread = findMisreadSecret(parsed, (path) => isAllSecret || isInSecret(parsed.value, path));
+  const misread = findMisreadSecret(parsed, (path) => isInSecret(parsed.value, path, isAllSecret));
   if (misread !== undefined)
     throw new ColonnadeError(
       'value_invalid',

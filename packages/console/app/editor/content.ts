@@ -72,7 +72,7 @@ export function parseEditorContent(
     parsed = parseUserInput(exactText, format);
     const { value } = parsed;
     if (!isSecret) checkOutline(value, MAX_DEPTH);
-    const misread = findMisreadSecret(parsed, (path) => isSecret || isLookup || isInSecret(value, path));
+    const misread = findMisreadSecret(parsed, (path) => isSecret || isInSecret(value, path, isLookup));
     if (misread !== undefined)
       return { problem: { text: `${misread.reason} (line ${misread.line})`, line: misread.line } };
     return syntax === 'yaml' && parsed.isEmpty ? { isEmpty: true } : parsed;

@@ -124,12 +124,16 @@ export function markScalarsSecret(outline: Value): Value {
   return toOrderedObject(orderedEntries(outline).map(([key, value]) => [key, markScalarsSecret(value)]));
 }
 
-/** Whether a path from the YAML reader points at or inside a `!secret`. */
-export function isInSecret(outline: Value, path: readonly PathStep[] = []): boolean {
-  if (isMarker(outline)) return getMarkerTag(outline) === '!secret';
+/**
+ * Whether a path from the YAML reader points at or inside a `!secret`.
+ * @param isAllSecret unmarked values will be encrypted too, unlike recipes and references
+ */
+export function isInSecret(outline: Value, path: readonly PathStep[] = [], isAllSecret = false): boolean {
+  const tag = getMarkerTag(outline);
+  if (tag !== undefined) return tag === '!secret' || (isAllSecret && isScalarTag(tag));
   const [step, ...rest] = path;
-  if (step === undefined || typeof outline !== 'object' || outline === null) return false;
-  return isInSecret(getMember(outline, step) ?? null, rest);
+  if (step === undefined || typeof outline !== 'object' || outline === null) return isAllSecret;
+  return isInSecret(getMember(outline, step) ?? null, rest, isAllSecret);
 }
 
 /** Whether an outline has a secret field, a generated value, or a reference that may name a secret. */

@@ -30,4 +30,6 @@ test('an import refuses a secret that YAML would truncate or respell, and nothin
     'outline: {mode: 0644, pin: !secret 0012}\n  hidden: no',
   ])
     assert.equal(await findProblems(fields), '', fields);
+  const recipe = 'outline: !generate\n    type: password # note';
+  assert.doesNotMatch(await findProblems(recipe, 'colonnade_secret/db'), /quote it/u);
 });

@@ -11,7 +11,7 @@ export function assertSecretsReadAsWritten(record: BulkRecord, findings: RecordP
     // In a list of records, the path begins with an index.
     const [field, ...steps] = typeof path[0] === 'number' ? path.slice(1) : path;
     if (field === 'value') return isLookup || record.is_secret === true;
-    return field === 'outline' && (isLookup || isInSecret(record.outline ?? null, steps));
+    return field === 'outline' && isInSecret(record.outline ?? null, steps, isLookup);
   });
   if (misread !== undefined)
     throw new ColonnadeError('value_invalid', `line ${misread.line}: ${misread.reason}`);
