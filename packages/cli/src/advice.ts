@@ -46,7 +46,7 @@ const SEE_STATUS = 'check the services with "colonnade status", then try again';
 const SEE_HEALTH =
   'ask an admin to check "colonnade health"; if you have an API token, use "colonnade login --token"';
 const SEE_DOCTOR = 'to find the cause, run "colonnade doctor" in the folder with colonnade.yaml';
-/** What a status means if it comes from a proxy, an ingress or a load balancer. */
+/** The meaning of a status that comes from a proxy, an ingress or a load balancer. */
 const GATEWAY_PROBLEMS: Readonly<Record<number, string>> = {
   502: 'a proxy could not reach pillar-api: check that pillar-api is running, and that the proxy has its address',
   503: 'no pillar-api is ready, as when MongoDB or NATS is down',

@@ -7,7 +7,8 @@ import { sha256 } from '../src/text.ts';
 import { writeDeploymentFiles } from '../src/write-files.ts';
 import { openLocalSite } from './local-pods.ts';
 
-const [CURRENT, OLD] = ['c'.repeat(43), 'o'.repeat(43)];
+const CURRENT = 'c'.repeat(43);
+const OLD = 'o'.repeat(43);
 
 /** Two masters that each have a current and an old password. */
 async function openSite(stack: AsyncDisposableStack) {

@@ -126,7 +126,8 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
   for (const runtime of ['a pod', 'a host'])
     test(`${runtime} disconnects a user who loses a password, but not one who gains one`, async (t) => {
       const pod = await waitUntilSettled();
-      const [first, second] = ['1'.repeat(43), '2'.repeat(43)];
+      const first = '1'.repeat(43);
+      const second = '2'.repeat(43);
       const setPasswords = async (password: string, ...others: string[]) => {
         const rules = [
           ...buildMasterAclRules('north', password),

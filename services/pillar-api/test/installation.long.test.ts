@@ -183,7 +183,8 @@ test('an outdated keyring keeps a version whose destruction was undone, but eras
     assert.equal(await post('rotate'), 201);
     await eventually('the new version', async () => (await post('min-version', version)) === 200);
   }
-  const [folder, snapshot] = [path.join(world.dir, 'kms'), path.join(world.dir, 'snapshot')];
+  const folder = path.join(world.dir, 'kms');
+  const snapshot = path.join(world.dir, 'snapshot');
   for (const version of [1, 2]) assert.equal(await post('destroy', version), 200);
   await world.kms.kill('SIGTERM');
   await cp(folder, snapshot, { recursive: true });

@@ -58,7 +58,7 @@ export const MOVE_ANNOTATIONS = {
 } as const;
 /** Set to `true` on the record of one change in a batch, if it put back an earlier version of a pillar. */
 export const RESTORED_ANNOTATION = 'colonnade/restored';
-/** What an edit of an outline did to its secrets: some of the words `replace`, `seal` and `unseal`, or `none`. */
+/** The effect of an outline's edit on its secrets: some of the words `replace`, `seal` and `unseal`, or `none`. */
 export const SECRET_EDIT_ANNOTATION = 'colonnade/secret-edit';
 /** The `reason` of the error that a request ended with, such as `breaks_schema`. */
 export const ERROR_REASON_ANNOTATION = 'colonnade/cause';
