@@ -198,14 +198,18 @@ restore_manifest() {
   sync "$home" "$(dirname "$manifest")"
 }
 # The new CA may be crashing the only API server, and without the API no other rotator can take over. The old one is
-# always safe, because no Secret changes until every node is finished. Any other content is an operator's repair.
+# safe, because no Secret changes until every node is finished. Any other content is an operator's repair. So is the new
+# CA once the timer has expired: a node that no rotator returns to keeps its journal, and runs this at every boot.
 restore_ca() {
-  [ -e "$home/journal" ] && [ -e "$home/previous-ca" ] || return 0
+  [ -e "$home/journal" ] && [ -e "$home/previous-ca" ] && [ ! -e "$home/expired" ] || return 0
   current=$(sha256sum <"$ca")
-  [ "$current" = "$(sha256sum <"$home/next-ca")" ] && [ "$current" != "$(sha256sum <"$home/previous-ca")" ] || return 0
-  draft=$(mktemp "$(dirname "$ca")/.colonnade-XXXXXXXX") || return 0
-  { cp -p "$home/previous-ca" "$draft" && sync "$draft" && mv -f "$draft" "$ca"; } || rm -f "$draft"
-  sync "$(dirname "$ca")"
+  if [ "$current" = "$(sha256sum <"$home/next-ca")" ] && [ "$current" != "$(sha256sum <"$home/previous-ca")" ]; then
+    draft=$(mktemp "$(dirname "$ca")/.colonnade-XXXXXXXX") || return 0
+    { cp -p "$home/previous-ca" "$draft" && sync "$draft" && mv -f "$draft" "$ca"; } || { rm -f "$draft"; return 0; }
+    sync "$(dirname "$ca")"
+  fi
+  touch "$home/expired"
+  sync "$home"
 }
 # The manifest may be parked at any time until the deadline. No exec: the look would find an empty command line.
 while :; do
@@ -235,6 +239,7 @@ start_restorer() {
 # Starts the restorer now, and has systemd or cron start it again after a reboot.
 arm() {
   prepare
+  rm -f "$home/expired"
   write_restorer | replace "$restorer" 0700
   if [ -d /run/systemd/system ]; then
     replace "$unit" 0644 <<UNIT

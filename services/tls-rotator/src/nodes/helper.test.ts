@@ -196,20 +196,18 @@ test('the restorer takes back a CA that no rotator has confirmed, and nothing el
     for (const [file, text] of Object.entries({ ...files, 'kube-apiserver.yaml': '', '../ca.crt': ca }))
       writeFileSync(path.join(home, file), text, { mode: 0o640 });
     const script = `sleep() { exit 9; }\n${restorer}`;
-    const { status } = spawnSync('/bin/sh', [
-      '-c',
-      script,
-      'restore',
-      home,
-      manifest,
-      caFile,
-      String(graceMs),
-    ]);
+    const args = ['-c', script, 'restore', home, manifest, caFile, String(graceMs)];
+    const { status } = spawnSync('/bin/sh', args);
     assert.deepEqual(
       [readFileSync(caFile, 'utf8'), statSync(caFile).mode & 0o777, existsSync(manifest), status],
       [expected, 0o640, true, isWatching ? 9 : 0],
       name,
     );
+    if (isWatching) continue;
+    writeFileSync(caFile, 'new');
+    writeFileSync(path.join(home, 'deadline'), 'earlier 0 1\n');
+    spawnSync('/bin/sh', args);
+    assert.equal(readFileSync(caFile, 'utf8'), 'new', `${name}, then installed by hand and rebooted`);
   }
 });
 
