@@ -94,6 +94,25 @@ describe('work on a node', () => {
     assert.deepEqual(starting.steps, []);
   });
 
+  test('stops waiting for a reload when the source changes, even on the only node', async () => {
+    const journal: NodeJournal = { ...JOURNAL, apply: 'reload' };
+    const { job } = createJob(() => buildFacts({ journal }), {
+      isOutdated: () => true,
+      hasReadyPeer: async () => false,
+    });
+    const message = 'its API server has not read the file yet';
+    assert.deepEqual(await driveNode(job), { end: 'waiting', message });
+  });
+
+  test('gives the API server its whole timeout before the node takes the CA back', async () => {
+    const stop = new AbortController();
+    const unwritten = buildFacts({ ca: { hash: 'old', ageMs: 5000 }, armed: false });
+    const { job } = createJob(() => unwritten, { stop: stop.signal });
+    job.session.run = async (_, step) => stop.abort(step);
+    await driveNode(job);
+    assert.deepEqual(stop.signal.reason, { verb: 'arm', args: ['200000', '300000'] });
+  });
+
   test('tells when it waits at a closed gate', async () => {
     const reported: unknown[] = [];
     const { job } = createJob(

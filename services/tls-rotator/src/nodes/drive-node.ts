@@ -57,7 +57,8 @@ const MAX_HELPER_ATTEMPTS = 3;
 
 /**
  * Works on one node until it is done, has to wait for other nodes, or needs an operator. While the manifest is parked,
- * the work continues unless another rotator takes it over, because it needs only this node and not the cluster's API or the Lease.
+ * the work continues unless another rotator takes it over, because it needs only this node and not the cluster's API
+ * or the Lease.
  */
 export async function driveNode(job: DriveNodeJob): Promise<DriveNodeResult> {
   const failures = new Map<NodeAction['do'], number>();
@@ -218,7 +219,9 @@ async function canLeaveNode(
   action: Extract<NodeAction, { do: 'wait' }>,
 ): Promise<boolean> {
   if (!hasUnfinishedWork(facts)) return true;
-  const isIdle = action.phase === 'Waiting' || (isSuperseded(job, facts) && (await job.hasReadyPeer()));
+  const isIdle =
+    action.phase === 'Waiting' ||
+    (isSuperseded(job, facts) && (action.phase === 'Reloading' || (await job.hasReadyPeer())));
   return isIdle && (await canHandOver(job, facts));
 }
 
