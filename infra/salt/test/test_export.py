@@ -375,12 +375,14 @@ SEALED = {"!sealed": "0123456789ab"}
 SHARED, WEB, DB = ("collection", "m.00-shared"), ("collection", "web"), ("minion", "db1")
 
 
-def marked(value, scope=WEB, decrypted=(), stored=None, joins_lists=False, secrets=(), plain=(), is_order=False):
+def marked(
+    value, scope=WEB, decrypted=(), stored=None, joins_lists=False, secrets=(), plain=(), is_order=False, encrypted=()
+):
     """The pillar ``x``. ``decrypted``: pairs of a path and a value. ``stored``: as pillar-api shows it."""
     record = {"tgt_type": scope[0], f"{scope[0]}_id": scope[1], "master": "m", "name": "x", "value": to_outline(value)}
     pillar = Pillar(record, stored_of({"name": "x", "is_secret": True, **stored}) if stored else Stored())
     pillar.is_placeholder = is_order
-    estate = Estate(decrypted={field_id(*one) for one in decrypted})
+    estate = Estate(decrypted={field_id(*one) for one in decrypted}, encrypted=dict(encrypted))
     values = [("x", text_of(record["value"])), ("other", text_of({"password": OF_OTHER}))]
     pillar.mark(Secrecy(estate, secrets, plain, values), joins_lists)
     return pillar
@@ -471,6 +473,7 @@ class Secrets(unittest.TestCase):
         for how in ({"secrets": ["x"]}, {"stored": {"value": "*******"}}):
             self.assertRegex(str(marked({"a": None}, is_order=True, **how).problems), r"keep=x.*secrets='x:\*'")
         self.assertRegex(marked({OF_OTHER: None}, is_order=True).problems[0], "keep=x$")
+        self.assertRegex(marked({"a": None}, is_order=True, encrypted={"x": "its file is"}).problems[0], "keep=x$")
         pillar = marked({"a": None}, is_order=True, secrets=["x:*"])
         self.assertEqual((pillar.problems, list(content(pillar))), ([], ["outline"]))
 
