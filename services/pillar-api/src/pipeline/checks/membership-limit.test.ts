@@ -63,3 +63,10 @@ test('an inventory is stored although it exceeds the limit, and refreshes its mi
   assert.equal(await listEvents('full'), '');
   assert.equal(await listEvents('other'), 'minion.updated');
 });
+
+test('narrowing a rule refreshes the minion that had no room for it', async (t) => {
+  const { store, setRule } = await openEstate(t, [...BASE, toCollection(IS_WEB), toMinion('web', IDS)]);
+  const { clock } = await setRule({ ...IS_WEB, value: 'db' });
+  const events = (await store.readOutbox(200)).filter(({ tick }) => tick === clock.tick);
+  assert.ok(events.some(({ type }) => type === 'minion.updated'));
+});

@@ -83,3 +83,11 @@ test('a stored exclusion that never matches can be extended, restored and approv
     await restore();
   }
 });
+
+test('an export without inventories restores an exclusion that never matches', async (t) => {
+  const { importRecords, exportRecords, setRule } = await openEstate(t, [toCollection()]);
+  await setRule({ not: IS_11 }, { proposal: {} });
+  const exported = await exportRecords();
+  await setRule(IS_11);
+  assert.match(JSON.stringify((await importRecords(...exported)).warnings), /never equal/u);
+});
