@@ -1,6 +1,6 @@
 // Narrows a change to techniques down to the minions that it can affect. A technique is part of a minion's pillar only
 // through a directive, since no reference may point to it, and a change to a directive has an event of its own.
-import { type AffectedTarget, parseEnv } from '@colonnade/contracts';
+import { type AffectedTarget, parseEnv, parseServiceKey } from '@colonnade/contracts';
 import {
   type EstateStore,
   type PillarRecord,
@@ -41,7 +41,9 @@ export async function listTechniqueUserKeys(
   const owners = envs.flatMap((env) =>
     env.kind === 'minion' ? formatMinionKey({ master: env.master, id: env.minionId }) : [],
   );
-  return [...new Set([...members, ...owners])].sort(compareInStoreOrder);
+  const keys = [...new Set([...members, ...owners])];
+  // A service has no generations.
+  return keys.filter((key) => parseServiceKey(key) === undefined).sort(compareInStoreOrder);
 }
 
 /** Returns the pillars' names, or undefined unless only directives can see them, before and after the changes. */
