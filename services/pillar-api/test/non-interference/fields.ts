@@ -2,7 +2,7 @@
 // that it only uses, or that are foreign, deleted, reused or missing. `$NAME` stands for the generated ID of a record,
 // and `#` for a unique suffix, so that a request isn't refused just because an earlier one took the name.
 import type { Operation } from '@colonnade/contracts';
-import { GUESS, inCollection, inEnv, onMinion, SERVICE_TYPES, toTaskMinions } from './estate.ts';
+import { GUESS, HIDDEN, inCollection, inEnv, onMinion, SERVICE_TYPES, toTaskMinions } from './estate.ts';
 
 /** The fields to add to a request, for each value that it should try. */
 export type FieldValues = readonly Readonly<Record<string, unknown>>[];
@@ -130,6 +130,8 @@ const VALUES: Readonly<Record<string, readonly unknown[]>> = {
   from_defaults: [[], ['version']],
   inherited: ['true'],
   limit: [1],
+  // Only one of the estates has the second secret.
+  lookup: ['db/password', `${HIDDEN}-first`],
   lookups: ['all'],
   master: ['m1', 'm2'],
   match: ['web-shop:*', 'db-sync:*', '*:*', 'pillar.*'],
