@@ -64,6 +64,8 @@ export type Keyring = KekProvider & {
    * @throws like `setMinVersion`
    */
   undestroy(version: number): Promise<KeyVersion>;
+  /** Whether a version is gone for good. One that is due may still be kept: see `eraseDue`. */
+  isErased(version: number): boolean;
   /** Identifies each destruction that was undone, by the time at which it was ordered. */
   undoneDestructionsMs(): readonly number[];
   /**
@@ -216,6 +218,7 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
       void (await applyDecision({ op: 'min-version', version, erase_after_ms: null })),
     destroy: (version, undoMs) => applyDecision({ op: 'destroy', version, erase_after_ms: nowMs() + undoMs }),
     undestroy: (version) => applyDecision({ op: 'undestroy', version, erase_after_ms: null }),
+    isErased: (version) => log.rules().destructions.get(version)?.isErased === true,
     undoneDestructionsMs: () => log.rules().undoneDestructionsMs,
     async eraseDue(record = (_, erase) => erase(), isUndone) {
       const erased: KeyVersion[] = [];

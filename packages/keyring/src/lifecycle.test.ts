@@ -109,12 +109,14 @@ test('a destroyed version can be restored until it is erased', async () => {
   assert.deepEqual(await ring.eraseDue(), [], 'an overdue erasure can be stopped too');
   await ring.destroy(1, 0);
   const replica = await fixture.open();
+  assert.equal(replica.isErased(1), false);
   assert.deepEqual(
     (await ring.eraseDue()).map(({ kid }) => kid),
     ['pillars-v1'],
   );
   assert.match(await readFile(file, 'utf8'), /"sealed":null/u);
   await replica.refresh();
+  assert.equal(replica.isErased(1), true);
   assert.deepEqual(await replica.eraseDue(), []);
   await assertRefused(replica.undestroy(1), 'conflict', /is gone/u);
   assert.deepEqual(listStates(await fixture.open()), ['1 destroyed', '2 active']);

@@ -14,18 +14,20 @@ const buildVersion = (number: number, overrides: Partial<KeyVersion> = {}): KeyV
   encryptions: 0,
   ...overrides,
 });
-const fakeKeyring = (versions: readonly KeyVersion[], minVersion = 1) => ({
+const fakeKeyring = (versions: readonly KeyVersion[], minVersion = 1, isErased = false) => ({
   name: 'pillars',
   versions: () => versions,
   minVersion: () => minVersion,
+  isErased: (version: number) => isErased && version === 1,
 });
 const poll = (
   published: LastPublishedKeyState | undefined,
   versions: readonly KeyVersion[],
   minVersion = 1,
   nowMs = 1000,
+  isErased = false,
 ) => {
-  const result = computeKeyEvents(published, fakeKeyring(versions, minVersion), nowMs);
+  const result = computeKeyEvents(published, fakeKeyring(versions, minVersion, isErased), nowMs);
   return { published: result.published, ids: result.events.map(({ id }) => id), events: result.events };
 };
 const getEventTypes = ({ events }: ReturnType<typeof poll>) => events.map(({ type }) => type.split('.')[2]);
@@ -70,14 +72,12 @@ test('concurrent replicas produce the same IDs, and destroying a version again g
     'undestroyed',
     'destroyed',
   ]);
-  assert.deepEqual(
-    computeKeyEvents(destroyedAgain.published, fakeKeyring([destroyedVersion(400), active], 2), 5000, 0)
-      .events,
-    [],
-  );
-  const erased = poll(destroyedAgain.published, [destroyedVersion(400), active], 2, 5000);
+  const overdue = poll(destroyedAgain.published, [destroyedVersion(400), active], 2, 5000);
+  assert.deepEqual(overdue.ids, [], 'a version that is due may be kept');
+  assert.deepEqual(getEventTypes(poll(overdue.published, [buildVersion(1), active], 2)), ['undestroyed']);
+  const erased = poll(destroyedAgain.published, [destroyedVersion(400), active], 2, 5000, true);
   assert.deepEqual(getEventTypes(erased), ['erased']);
-  assert.deepEqual(poll(erased.published, [destroyedVersion(400), active], 2, 6000).ids, []);
+  assert.deepEqual(poll(erased.published, [destroyedVersion(400), active], 2, 6000, true).ids, []);
 });
 
 test('raising, lowering and raising the minimum version gives three IDs', () => {

@@ -15,7 +15,6 @@ import {
 } from '@colonnade/contracts';
 import type { Keyring, KeyVersion, KmsStateStore } from '@colonnade/keyring';
 import { zKeyName } from '@colonnade/keyring';
-import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { z } from 'zod';
 import type { Telemetry } from './telemetry.ts';
 
@@ -24,7 +23,6 @@ const FOLDER = 'keys-told';
 
 type Options = {
   state: KmsStateStore;
-  dateGuard: DateGuard;
   bus: Pick<Bus, 'publishDurable'>;
   telemetry: Pick<Telemetry, 'keysRead' | 'keyEventPublished'>;
 };
@@ -36,15 +34,15 @@ type Options = {
  * @throws ColonnadeError `misconfigured` if the published state cannot be read
  */
 export async function openKeyEventPublisher(
-  keyring: Pick<Keyring, 'name' | 'versions' | 'minVersion' | 'refresh'>,
-  { state, bus, telemetry, dateGuard }: Options,
+  keyring: KeyringView & Pick<Keyring, 'refresh'>,
+  { state, bus, telemetry }: Options,
 ): Promise<() => Promise<void>> {
   state.open(FOLDER);
   const file = path.join(FOLDER, `${keyring.name}.json`);
   const read = () => state.read(file, zLastPublishedKeyState);
   const write = (content: LastPublishedKeyState) => state.replace(file, zLastPublishedKeyState, content);
   const computeEvents = (last: LastPublishedKeyState | undefined) =>
-    computeKeyEvents(last, keyring, Date.now(), dateGuard.trustedNowMs() ?? 0);
+    computeKeyEvents(last, keyring, Date.now());
   let published = await read();
   if (published === undefined) {
     published = computeEvents(undefined).published;
@@ -105,25 +103,23 @@ const zLastPublishedKeyState = z.strictObject({
 export type LastPublishedKeyState = z.output<typeof zLastPublishedKeyState>;
 type PublishedVersion = LastPublishedKeyState['versions'][number];
 
-type KeyringView = Pick<Keyring, 'name' | 'versions' | 'minVersion'>;
+type KeyringView = Pick<Keyring, 'name' | 'versions' | 'minVersion' | 'isErased'>;
 
 /**
  * Returns a key's events since its last published state, along with the new state. Event IDs are the same on every
  * replica and every retry. The first time a key is seen, there are no events and its current state becomes the
  * baseline.
- * @param erasedUpToMs a version that is due after this time has not been erased
  */
 export function computeKeyEvents(
   published: LastPublishedKeyState | undefined,
   keyring: KeyringView,
   nowMs: number,
-  erasedUpToMs: number = nowMs,
 ): { events: CloudEvent[]; published: LastPublishedKeyState } {
   const versions = keyring.versions();
   const before = new Map(published?.versions.map((entry) => [entry.version, entry]));
   const events: CloudEvent[] = [];
   const after = versions.map((version) => {
-    const current = toPublishedVersion(version, erasedUpToMs);
+    const current = toPublishedVersion(version, keyring);
     const previous = before.get(version.version);
     const steps = published === undefined ? [] : listTransitions(previous, current);
     for (const type of steps)
@@ -149,11 +145,10 @@ function isOvertaken({ version, active_from_ms }: KeyVersion, versions: readonly
 }
 
 function toPublishedVersion(
-  { version, state, destroyed_at_ms, erase_after_ms }: KeyVersion,
-  nowMs: number,
+  { version, state, destroyed_at_ms }: KeyVersion,
+  keyring: KeyringView,
 ): PublishedVersion {
-  const isErased = state === 'destroyed' && (erase_after_ms ?? 0) <= nowMs;
-  return { version, phase: isErased ? 'erased' : state, destroyed_at_ms };
+  return { version, phase: keyring.isErased(version) ? 'erased' : state, destroyed_at_ms };
 }
 
 /** Lists, in order, the events that took a version from `previous` to `current`. */
