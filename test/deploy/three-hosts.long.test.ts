@@ -381,6 +381,28 @@ colonnade deploy apply --recovery-key ${away.path}/key`);
     await site.waitForSaltPassword('second');
   });
 
+  test("a master's Redis password can be revoked, and an outdated folder does not bring it back", async () => {
+    const folder = 'secrets/masters/salt-east';
+    const deployMaster = 'colonnade deploy master salt-east 2>&1';
+    const countPasswords = async () =>
+      (await b.sh('grep master-salt-east /etc/colonnade/redis/users.acl')).match(/#/gu)?.length;
+    await operator.run(`cp -r ${folder} outdated; rm ${folder}/redis-password`);
+    assert.match(await operator.run(deployMaster), /earlier Redis password of salt-east still works/u);
+    await operator.run(deployMaster);
+    assert.equal(await countPasswords(), 2);
+    assert.match(
+      await operator.run('colonnade deploy apply --yes --renew masters/salt-east/redis-password 2>&1'),
+      /salt-east gets no pillars until/u,
+    );
+    assert.equal(await countPasswords(), 1);
+    await operator.assertRefused(
+      `mv ${folder} current; mv outdated ${folder}; ${deployMaster}`,
+      /nothing was changed: the passwords in Redis differ from masters\/salt-east\/users\.acl/u,
+    );
+    await operator.run(`rm -r ${folder}; mv current ${folder}; ${deployMaster}`);
+    await site.waitForSaltPassword('second');
+  });
+
   soakTest(
     'a lost secrets folder is rebuilt from the host, and the master keeps working with its existing files',
     async () => {
