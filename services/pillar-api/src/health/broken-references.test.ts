@@ -9,6 +9,7 @@ import {
 } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '@colonnade/test-support/temp';
+import { createPillar, openTestEstate, putCollection, putMasterEnvs } from '../../test/narrow-estate.ts';
 import { createReferenceCache } from '../effects/reference-cache.ts';
 import { createBrokenReferenceCheck } from './broken-references.ts';
 
@@ -97,4 +98,25 @@ test('a change to one minion is checked without reading the others, and every br
     'References are broken for 2 minions and 1 service',
   );
   assert.equal(await getTitleAfter(remove('app'), remove('own')), 'References are broken for 1 service');
+});
+
+test('a new parent or environment brings its broken references to minions that did not change', async () => {
+  await using estate = await openTestEstate();
+  const examine = createBrokenReferenceCheck(estate.store, createReferenceCache(estate.store));
+  const isBrokenAfter = async (...mutations: Mutation[]) => {
+    await estate.write(mutations);
+    return (await examine()).length > 0;
+  };
+  const otherMaster = { id: 'n', envs: ['dev'], tokenIds: [], onUnknownMinion: 'refuse' } as const;
+  const setup: Mutation[] = [
+    putMasterEnvs([], 'absent'),
+    { kind: 'master.put', expect: 'absent', record: otherMaster },
+    ...['idle', 'web'].map((id) => putCollection(id, undefined, 'absent')),
+    putMinion('a', ['web'], 'absent'),
+    ...['idle', 'dev'].map((scope) => createPillar(scope, 'app', { '!ref': 'gone' })),
+  ];
+  assert.equal(await isBrokenAfter(...setup), false);
+  assert.equal(await isBrokenAfter(putCollection('web', 'idle')), true);
+  assert.equal(await isBrokenAfter(putCollection('web', undefined)), false);
+  assert.equal(await isBrokenAfter(putMasterEnvs(['dev'])), true);
 });
