@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { chmod, mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
@@ -87,4 +87,40 @@ test('a hook without #! that loses its execute bit fails too, but data next to i
   assert.equal(await look(), false);
   await writeFile(check, 'The name now belongs to a note.\n');
   assert.equal(await look(), false);
+});
+
+test('a file that never ran is not remembered as a hook, though it once counted as a failed one', async () => {
+  await using dir = await tempDir('veto-hook');
+  const { look } = createVetoHookWatch({ hooksDir: dir.path, stateDir: dir.path, ignoredSuffixes: [] });
+  const folder = path.join(dir.path, VETO_HOOK_EVENT);
+  const library = path.join(folder, 'common.sh');
+  const hosts = path.join(dir.path, 'hosts');
+  await mkdir(folder);
+  await writeFile(library, '#!/bin/sh\nlimit=9\n');
+  assert.equal(await look(), true);
+  await writeFile(library, 'limit=9\n');
+  assert.equal(await look(), false);
+
+  await symlink(hosts, path.join(folder, 'allowed-hosts'));
+  assert.equal(await look(), true);
+  await writeFile(hosts, 'web\n');
+  assert.equal(await look(), false);
+});
+
+test('a hook without #! is still remembered after its link was broken or its folder lost', async () => {
+  await using dir = await tempDir('veto-hook');
+  const { look } = createVetoHookWatch({ hooksDir: dir.path, stateDir: dir.path, ignoredSuffixes: [] });
+  const folder = path.join(dir.path, VETO_HOOK_EVENT);
+  const script = path.join(dir.path, 'script');
+  await mkdir(folder);
+  await writeFile(script, 'exit 1\n', { mode: 0o755 });
+  await symlink(script, path.join(folder, 'check'));
+  assert.equal(await look(), true);
+  await rm(script);
+  assert.equal(await look(), true);
+  await rename(folder, `${folder}.lost`);
+  assert.equal(await look(), null);
+  await writeFile(script, 'exit 1\n');
+  await rename(`${folder}.lost`, folder);
+  assert.equal(await look(), true);
 });

@@ -6,8 +6,8 @@ import type { Bus } from '@colonnade/bus';
 import { estateRecordGenerationVerdicts, startCall } from '@colonnade/contracts';
 import { coalesceCalls } from '@colonnade/service-kit/scheduling';
 import type { HookRunnerConfig } from '../config.ts';
-import { recordKnownHooks } from '../run/known-hooks.ts';
-import { isPossiblyProgram, listHooks } from '../run/list-hooks.ts';
+import { isKnownHook, recordKnownHooks } from '../run/known-hooks.ts';
+import { type Hook, isPossiblyProgram, listHooks } from '../run/list-hooks.ts';
 
 export const VETO_HOOK_EVENT = 'policy-generation-node-ready';
 
@@ -36,8 +36,11 @@ export function createVetoHookWatch({
   let seenAtMs = performance.now();
   const hasHooks = async () => {
     const { hooks } = await listHooks(folder, ignoredSuffixes, stateDir);
+    // A file that can't run proves nothing. A broken link, for example, may lead to data.
+    const needsRecord = async ({ name, file, fault }: Hook) =>
+      fault === undefined ? !(await isPossiblyProgram(file)) : isKnownHook(stateDir, name);
     const unmarked = await Promise.all(
-      hooks.map(async ({ name, file }) => ((await isPossiblyProgram(file)) ? [] : name)),
+      hooks.map(async (hook) => ((await needsRecord(hook)) ? hook.name : [])),
     );
     // A lost folder may come back without its execute bits.
     if (existsSync(folder)) await recordKnownHooks(stateDir, unmarked.flat()).catch(() => {});
