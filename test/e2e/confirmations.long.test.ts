@@ -281,6 +281,13 @@ echo other >changed/secrets/redis-merger`);
       assert.equal(code, 2, stderr);
       assert.deepEqual(await readState(), state, `${command} ${line}`);
     }
+
+  await operator.run("echo 'url: https://pillars.example' >>colonnade.yaml");
+  await operator.assertRefused(
+    'colonnade deploy apply',
+    /this would end every workload identity.*add --yes/su,
+  );
+  assert.deepEqual(await readState(), state);
 });
 
 test('a proposal needs no --yes, because it changes nothing yet', async () => {
