@@ -201,7 +201,9 @@ class Stops(unittest.TestCase):
         master = master_of(files, {"web1": {"roles": ["r0"]}})
         frozen = [f"sls.{file.removesuffix('.sls')}" for file in self.moved(master)["frozen"]]
         roles = [f"r{at}" for at in range(64)]
-        self.assert_stopped("this minion matches more than 64", master.add, "web2", {"roles": roles}, frozen)
+        with self.assertRaises(ColonnadeError) as caught:
+            master.add("web2", {"roles": roles}, frozen)
+        self.assertIn("rules put this minion in more than 64 collections", caught.exception.detail)
         self.assert_as_salt(master.add, "web3", {"roles": roles[:50]})
 
     def test_a_host_is_stopped_until_its_grains_arrive(self):

@@ -3,6 +3,7 @@
 import { ColonnadeError, formatShortList, type InventoryFacts, LIMITS } from '@colonnade/contracts';
 import type { MinionRecord } from '@colonnade/contracts/records';
 import type { CollectionTree } from '../tree.ts';
+import { limitRuleMemberships } from './evaluate.ts';
 import { getTreeRules } from './tree-rules.ts';
 
 const MAX_LISTED_COLLECTIONS = 3;
@@ -10,12 +11,22 @@ const MAX_LISTED_COLLECTIONS = 3;
 export const MEMBERSHIP_LIMIT_ADVICE =
   'Narrow a rule, remove an explicit membership, or nest collections, since ancestors do not count';
 
-/** Counts the memberships that a minion has no room for. */
+/** Counts the memberships that a minion needs but has no room for. */
 export function countExcessMemberships(
+  master: string,
   explicitIds: readonly string[],
   matchedIds: readonly string[],
 ): number {
-  return Math.max(0, new Set([...explicitIds, ...matchedIds]).size - LIMITS.collectionsPerMinion);
+  const keptIds = [...explicitIds, ...limitRuleMemberships(explicitIds, matchedIds)];
+  return listDroppedIds(master, keptIds, matchedIds).length;
+}
+
+/**
+ * `colonnade.export` gives the prefix `MASTER.stop.` to the collections that a full minion may lose. They hold either
+ * a hidden stop, which changes no value, or what lifts a stop, without which the pillar fails anyway.
+ */
+function listDroppedIds(master: string, keptIds: readonly string[], matchedIds: readonly string[]): string[] {
+  return matchedIds.filter((id) => !keptIds.includes(id) && !id.startsWith(`${master}.stop.`));
 }
 
 export function isAtMembershipLimit({ collections }: Pick<MinionRecord, 'collections'>): boolean {
@@ -35,7 +46,7 @@ export function assertMembershipsFit(
   const { master, id, collections } = minion;
   const { testsFacts, findMatches } = getTreeRules(tree);
   const matchedIds = findMatches({ master, id, facts: testsFacts ? readFacts() : undefined });
-  const droppedIds = matchedIds.filter((collection) => !collections.includes(collection));
+  const droppedIds = listDroppedIds(master, collections, matchedIds);
   if (droppedIds.length === 0) return;
   const dropped = formatShortList(droppedIds, MAX_LISTED_COLLECTIONS);
   throw new ColonnadeError(

@@ -36,8 +36,9 @@ export async function findCrowdedMinions(
       const storedFacts = inventory && decodeTree(zInventoryFacts, inventory.facts);
       const storedMatches = storedRules.findMatches({ ...minion, facts: storedFacts });
       const excess = {
-        before: before && countExcessMemberships(getExplicitCollections(before), storedMatches),
-        after: countExcessMemberships(getExplicitCollections(minion), matchedIds),
+        before:
+          before && countExcessMemberships(minion.master, getExplicitCollections(before), storedMatches),
+        after: countExcessMemberships(minion.master, getExplicitCollections(minion), matchedIds),
       };
       if (excess.before || excess.after) crowded.push({ minion, facts, excess });
     }
