@@ -10,7 +10,7 @@ type Draft = ReturnType<typeof draft>;
 function listTechniques(...changes: [before: Draft | undefined, after: Draft | undefined][]) {
   const events = createImportEventCollector('import');
   for (const [before, after] of changes)
-    events.add({ kind: 'pillar', id: (before ?? after)?.pid ?? '', before, after });
+    events.add({ kind: 'pillar', id: (before ?? after)?.pid ?? '', before, after }, undefined);
   const data = events.buildDrafts()[0]?.data;
   assert.ok(data !== undefined && isMapping(data));
   return data.techniques;
