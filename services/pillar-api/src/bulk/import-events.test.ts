@@ -17,7 +17,8 @@ function listTechniques(...changes: [before: Draft | undefined, after: Draft | u
 }
 
 test("an import's event lists techniques only if no other pillar changes, and only a few", () => {
-  const [a, b] = [draft('technique/a/1'), draft('technique/b/1')];
+  const a = draft('technique/a/1');
+  const b = draft('technique/b/1');
   assert.deepEqual(listTechniques([undefined, a], [b, undefined]), [a.pid, b.pid]);
   for (const other of [draft('motd'), draft('technique/c/1', 'web')]) {
     assert.equal(listTechniques([undefined, other], [undefined, a]), undefined);
