@@ -64,7 +64,7 @@ export type Keyring = KekProvider & {
    * @throws like `setMinVersion`
    */
   undestroy(version: number): Promise<KeyVersion>;
-  /** Whether a version is gone for good. One that is due may still be kept: see `eraseDue`. */
+  /** Whether a version is permanently gone. One that is due may still be kept: see `eraseDue`. */
   isErased(version: number): boolean;
   /** Identifies each destruction that was undone, by the time at which it was ordered. */
   undoneDestructionsMs(): readonly number[];

@@ -147,9 +147,9 @@ function checkSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_runner'>
     const hosts = [...new Set(occurrences.map(({ host }) => host))].sort().join(', ');
     const title = `The hook ${hook} is skipped`;
     const effect = hook.startsWith('policy-generation-node-ready/')
-      ? ' Until then, it rejects every change, so afterward run "colonnade generation run".'
+      ? ' If it has none, rename it. Until then, it rejects every change, so afterward run "colonnade generation run".'
       : '';
-    const detail = `On ${hosts}, run chmod +x on it, repair its link, or name its folder after an event in "colonnade hooks list". If you installed it with "colonnade deploy", do so in your hooks.d and apply again. To turn a hook off, add .disabled to its name, or empty the file. If other hooks source it, remove its #! line instead, or rename it if it has none.${effect}`;
+    const detail = `On ${hosts}, run chmod +x on it, repair its link, or name its folder after an event in "colonnade hooks list". If you installed it with "colonnade deploy", do so in your hooks.d and apply again. To turn a hook off, add .disabled to its name, or empty the file. If other hooks source it, remove its #! line instead.${effect}`;
     const finding: HealthFinding = {
       check: SKIPPED_HOOK_PROBLEM.name,
       about: hook,
