@@ -9,6 +9,8 @@ import { readPolicy } from './policy-folders.ts';
 /** The digests of the lookup secrets in a minion's accepted and rejected policies. */
 export type LookupDigests = { accepted: string; rejected: string };
 
+const NO_LOOKUPS = stringifyCanonical(null);
+
 /** Returns undefined if the minion has no accepted policies. */
 export async function readLookupDigests(
   acceptedFolder: string,
@@ -38,7 +40,8 @@ export function planLookupRefreshes(
   return failed.flatMap(({ minion, lookups }) => {
     const name = formatMinionName(minion);
     if (lookups === undefined || volatileNames.has(name)) return [];
-    const held = lookupRefreshes.get(name)?.digest ?? (digests.has(name) ? lookups.accepted : undefined);
+    const isInDoubt = !digests.has(name) && lookups.accepted !== NO_LOOKUPS;
+    const held = lookupRefreshes.get(name)?.digest ?? (isInDoubt ? undefined : lookups.accepted);
     if (lookups.rejected === held) return [];
     lookupRefreshes.set(name, { generation, digest: lookups.rejected });
     return name;
