@@ -80,7 +80,8 @@ async function generateWith(
     if (endpoint === estateListAffectedMinions) return { minions: [minion] };
     if (endpoint === estateTotals || endpoint === estateRecordGenerationVerdicts)
       throw new Error('a pillar-api of 0.1 does not answer');
-    const pillar = fromPlain({ a: estate.a, colonnade: { secrets: String(estate.secrets) } });
+    const lookups = estate.secrets === 0 ? {} : { colonnade: { secrets: String(estate.secrets) } };
+    const pillar = fromPlain({ a: estate.a, ...lookups });
     const item = { ok: true, result: { pillar, secrets: [], ...(estate.isServed && { sources: [] }) } };
     if (message.generation === undefined) return { clock: 1, items: message.minions.map(() => item) };
     refreshes.push(message.minions);
@@ -220,6 +221,14 @@ test('a revert to the accepted pillar refreshes a minion only if it got other lo
 test('a rejected minion is refreshed once if a rotation is undone after a restart', async () => {
   const countRefreshes = async (...rounds: Round[]) =>
     (await generateWith(ACCEPTS_FIRST, ['serve', ...REJECTED, ...rounds, [MINION], [MINION]])).told.length;
+  assert.equal(await countRefreshes('restart'), 1);
+  assert.equal(await countRefreshes('rotate', [MINION], 'restart', 'unrotate'), 3);
+});
+
+test('a rejected minion is refreshed if its only lookup secret is deleted during a restart', async () => {
+  const countRefreshes = async (...rounds: Round[]) =>
+    (await generateWith(ACCEPTS_FIRST, ['unrotate', 'serve', ...REJECTED, ...rounds, [MINION], [MINION]]))
+      .told.length;
   assert.equal(await countRefreshes('restart'), 1);
   assert.equal(await countRefreshes('rotate', [MINION], 'restart', 'unrotate'), 3);
 });

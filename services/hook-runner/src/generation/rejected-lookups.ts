@@ -31,16 +31,16 @@ export function planLookupRefreshes(
   generation: string,
   failed: readonly { minion: MinionName; lookups?: LookupDigests | undefined }[],
   volatileNames: ReadonlySet<string>,
-  store: Pick<GenerationStore, 'lookupRefreshes' | 'readDigests'>,
+  store: Pick<GenerationStore, 'lookupRefreshes' | 'readDigests' | 'isInvalidated'>,
 ): string[] {
   if (failed.length === 0) return [];
   const { lookupRefreshes } = store;
-  // After a restart, only its missing digest shows that a minion may hold other secrets than the accepted ones.
+  // After a restart, only its digest shows that a minion may hold other secrets than the accepted ones.
   const digests = store.readDigests(failed.map(({ minion }) => minion));
   return failed.flatMap(({ minion, lookups }) => {
     const name = formatMinionName(minion);
     if (lookups === undefined || volatileNames.has(name)) return [];
-    const isInDoubt = !digests.has(name) && lookups.accepted !== NO_LOOKUPS;
+    const isInDoubt = !digests.has(name) && (lookups.accepted !== NO_LOOKUPS || store.isInvalidated(minion));
     const held = lookupRefreshes.get(name)?.digest ?? (isInDoubt ? undefined : lookups.accepted);
     if (lookups.rejected === held) return [];
     lookupRefreshes.set(name, { generation, digest: lookups.rejected });

@@ -75,6 +75,8 @@ export type GenerationStore = {
   forgetDigests(minions: readonly MinionName[]): void;
   /** Makes these minions count as updated in their next generation, which happens at the next startup at the latest. */
   invalidateDigests(minions: readonly MinionName[]): void;
+  /** Whether this leader or the previous one has invalidated the minion's digest. */
+  isInvalidated(minion: MinionName): boolean;
   /**
    * Call this before swapping these minions' policies. Their active policies count as unknown until `recordSwapped`.
    * @throws ColonnadeError `conflict` if another runner is now the leader, in which case nothing may be activated
@@ -261,6 +263,7 @@ type PolicyMethod =
   | 'readDigests'
   | 'readAllDigests'
   | 'invalidateDigests'
+  | 'isInvalidated'
   | 'beginSwap'
   | 'recordSwapped'
   | 'recordNewSources'
@@ -306,9 +309,18 @@ function createPolicyMethods(
     readAllDigests: () => toDigestMap(db.all<DigestRow>('SELECT minion, digest FROM policies')),
     invalidateDigests: (minions) =>
       write(() => {
-        for (const minion of minions)
-          db.run('UPDATE policies SET digest = ? WHERE minion = ?', INVALID_DIGEST, formatMinionName(minion));
+        for (const name of minions.map(formatMinionName)) {
+          for (const table of ['policies', 'reported', 'inherited'])
+            db.run(`UPDATE ${table} SET digest = ? WHERE minion = ?`, INVALID_DIGEST, name);
+        }
       }),
+    isInvalidated: (minion) =>
+      db.get(
+        `SELECT 1 FROM policies WHERE minion = ?1 AND digest = ?2
+           UNION ALL SELECT 1 FROM inherited WHERE minion = ?1 AND digest = ?2`,
+        formatMinionName(minion),
+        INVALID_DIGEST,
+      ) !== undefined,
     beginSwap: (minions) => write(() => dropDigests(db, minions)),
     // No need to sync. Losing this write is the same as crashing just before it: the next generation reads the files
     // instead.
