@@ -98,12 +98,12 @@ export function createRunner(
     findFinished: store.findFinished,
     waitUntilCopied: store.waitUntilCopied,
     hasHooks: (event) =>
-      listHooks(path.join(config.hooksDir, event), config.ignoredSuffixes, config.stateDir).then(
+      listHooks(path.join(config.hooksDir, event), config).then(
         ({ hooks }) => hooks.length > 0,
         () => true,
       ),
     readFilter: () =>
-      listHooks(path.join(config.hooksDir, 'external-event'), config.ignoredSuffixes).then(
+      listHooks(path.join(config.hooksDir, 'external-event'), config).then(
         ({ hooks }) =>
           (subject: string) =>
             hooks.some(({ declared }) => wantsEvent(declared, parseEventSubject(subject))),

@@ -94,8 +94,7 @@ export async function createHookRunner(
     (created) => created.length > 0 && telemetry.foldersCreated(created),
     (error) => telemetry.foldersFailed(error),
   );
-  for (const hook of await findMisplacedHooks(config.hooksDir, config.ignoredSuffixes))
-    telemetry.hookMisplaced(hook);
+  for (const hook of await findMisplacedHooks(config.hooksDir, config)) telemetry.hookMisplaced(hook);
 
   const intake = new AbortController();
   const hooks = new AbortController();

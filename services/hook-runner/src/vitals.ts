@@ -49,7 +49,7 @@ function createHooksInspector({ hooksDir, stateDir, ignoredSuffixes }: Config): 
   };
   const inspect = async (event: string) => {
     const folder = path.join(hooksDir, event);
-    const { hooks, ignored } = await listHooks(folder, ignoredSuffixes, stateDir);
+    const { hooks, ignored } = await listHooks(folder, { ignoredSuffixes, stateDir });
     const enabled = await Promise.all(
       hooks.map(async ({ name, file }) => [event, name, await readDigest(file).catch(() => '')]),
     );
@@ -63,7 +63,7 @@ function createHooksInspector({ hooksDir, stateDir, ignoredSuffixes }: Config): 
     const inspections = await Promise.all(
       HOOK_EVENT_NAMES.map((event) => inspect(event).catch(() => ({ enabled: [[event]], skipped: [] }))),
     );
-    const misplaced = await findMisplacedHooks(hooksDir, ignoredSuffixes);
+    const misplaced = await findMisplacedHooks(hooksDir, { ignoredSuffixes, stateDir });
     const skipped = [...inspections.flatMap((inspection) => inspection.skipped), ...misplaced]
       // Harmless files must not crowd out a lost veto.
       .sort((a, b) => Number(VETO_EVENTS.has(b.meant)) - Number(VETO_EVENTS.has(a.meant)))

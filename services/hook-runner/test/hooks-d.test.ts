@@ -78,7 +78,10 @@ for (const name of HOOK_EVENT_NAMES) {
     });
 
     test("its example is a disabled, valid script that uses only the event's variables", async () => {
-      const { hooks, ignored } = await listHooks(path.join(root, name), DEFAULT_IGNORED_SUFFIXES);
+      const { hooks, ignored } = await listHooks(path.join(root, name), {
+        ignoredSuffixes: DEFAULT_IGNORED_SUFFIXES,
+        stateDir: root,
+      });
       assert.deepEqual(
         hooks.filter((hook) => hook.name.includes('example')),
         [],

@@ -61,6 +61,7 @@ function buildRunOptions(folder: string): RunOptions {
     runnerEnv: { PATH: process.env.PATH },
     allowedEnv: [],
     ignoredSuffixes: ['.disabled'],
+    stateDir: path.dirname(folder),
     graceMs: 100,
     captureBytes: 65_536,
     unknownStops: true,

@@ -52,7 +52,7 @@ test('a hook that loses its execute bit fails, unlike one that is disabled or em
   assert.equal(await watch.look(), true);
 
   await writeFile(other, '#!/bin/sh\n', { mode: 0o755 });
-  const { hooks } = await listHooks(folder, ignoredSuffixes);
+  const { hooks } = await listHooks(folder, { ignoredSuffixes, stateDir: dir.path });
   assert.deepEqual(
     hooks.map(({ fault }) => fault?.includes('chmod +x')),
     [true, undefined],
@@ -77,7 +77,7 @@ test('a hook without #! that loses its execute bit fails too, but data next to i
   assert.equal(await look(), true);
   await chmod(check, 0o644);
   assert.deepEqual([await look(), await look()], [true, true]);
-  const { hooks } = await listHooks(folder, [], dir.path);
+  const { hooks } = await listHooks(folder, config);
   assert.deepEqual(
     hooks.map(({ name, fault }) => [name, fault?.includes('chmod +x')]),
     [['check', true]],

@@ -35,7 +35,7 @@ export function createVetoHookWatch({
   const marker = path.join(stateDir, MARKER_FILE);
   let seenAtMs = performance.now();
   const hasHooks = async () => {
-    const { hooks } = await listHooks(folder, ignoredSuffixes, stateDir);
+    const { hooks } = await listHooks(folder, { ignoredSuffixes, stateDir });
     // A file that can't run proves nothing. A broken link, for example, may lead to data.
     const needsRecord = async ({ name, file, fault }: Hook) =>
       fault === undefined ? !(await isPossiblyProgram(file)) : isKnownHook(stateDir, name);

@@ -75,23 +75,19 @@ export const NOT_EXECUTABLE_FAULT =
 
 export type IgnoredFile = { name: string; why: 'suffix' | 'not executable' | 'not a regular file' };
 
+/** `stateDir` is needed to recognize a node-ready hook that has neither `#!` nor its execute bit. */
+export type ListingConfig = { ignoredSuffixes: readonly string[]; stateDir: string };
+
 type Listing = { hooks: readonly Hook[]; ignored: readonly IgnoredFile[] };
 
 /**
  * Lists a folder's hooks in run order: the Salt refresh hook first, then the others in byte order of their names. A
  * missing folder has no hooks. Symbolic links are followed, and a broken one is an error if the event's hooks can veto.
- * @param stateDir needed to recognize a node-ready hook that has neither `#!` nor its execute bit
  * @throws ColonnadeError `unavailable` if the folder cannot be read, since it might contain a hook that would veto
  */
-export async function listHooks(
-  folder: string,
-  ignoredSuffixes: readonly string[],
-  stateDir?: string,
-): Promise<Listing> {
+export async function listHooks(folder: string, config: ListingConfig): Promise<Listing> {
   const names = (await readNames(folder)).sort(Buffer.compare);
-  const entries = await Promise.all(
-    names.map((name) => classifyEntry(folder, name, ignoredSuffixes, stateDir)),
-  );
+  const entries = await Promise.all(names.map((name) => classifyEntry(folder, name, config)));
   const hooks = entries.filter((entry): entry is Hook => 'file' in entry);
   return {
     hooks: [
@@ -117,12 +113,11 @@ async function readNames(folder: string): Promise<Buffer[]> {
 async function classifyEntry(
   folder: string,
   bytes: Buffer,
-  suffixes: readonly string[],
-  stateDir: string | undefined,
+  { ignoredSuffixes, stateDir }: ListingConfig,
 ): Promise<Hook | IgnoredFile> {
   const name = bytes.toString('utf8');
   const rawPath = Buffer.concat([Buffer.from(`${folder}/`), bytes]);
-  if (hasIgnoredSuffix(name, suffixes)) return { name, why: 'suffix' };
+  if (hasIgnoredSuffix(name, ignoredSuffixes)) return { name, why: 'suffix' };
   const stats = await stat(rawPath).catch(() => undefined);
   // Editors lock a file with a hidden link to nothing.
   if (stats === undefined && canVeto(folder) && !name.startsWith('.') && (await isBrokenLink(rawPath))) {
@@ -136,7 +131,7 @@ async function classifyEntry(
   if (!executable) {
     // Skipping this hook would release every change that it holds back, and that cannot be undone.
     const guardsPillars = path.basename(folder) === 'policy-generation-node-ready' && !name.startsWith('.');
-    const wasHook = () => stateDir !== undefined && stats.size > 0 && isKnownHook(stateDir, name);
+    const wasHook = () => stats.size > 0 && isKnownHook(stateDir, name);
     return guardsPillars && (wasHook() || (await isPossiblyProgram(rawPath)))
       ? buildFaultyHook(folder, name, NOT_EXECUTABLE_FAULT)
       : { name, why: 'not executable' };

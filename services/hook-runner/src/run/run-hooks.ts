@@ -53,7 +53,7 @@ export type RunOptions = {
   runnerEnv: Readonly<Record<string, string | undefined>>;
   allowedEnv: readonly string[];
   ignoredSuffixes: readonly string[];
-  stateDir?: string;
+  stateDir: string;
   graceMs: number;
   captureBytes: number;
   /** Whether a hook with an unknown outcome stops the remaining hooks. */
@@ -113,11 +113,7 @@ export async function runHooks(
 ): Promise<RunResult> {
   const results: HookResult[] = [];
   try {
-    const { hooks: allHooks, ignored } = await listHooks(
-      options.folder,
-      options.ignoredSuffixes,
-      options.stateDir,
-    );
+    const { hooks: allHooks, ignored } = await listHooks(options.folder, options);
     const hooks = selectHooks(allHooks, options.parameters);
     listener.onIgnored(ignored);
     if (hooks.length === 0) return { status: 'ok', results, notRun: [], fault: undefined };

@@ -82,10 +82,7 @@ async function findIdenticalHook(
   readDigest: HookDigestReader,
   request: ReserveMessage,
 ): Promise<Hook | undefined> {
-  const { hooks } = await listHooks(
-    path.join(config.hooksDir, STANDBY_ELIGIBLE_EVENT),
-    config.ignoredSuffixes,
-  );
+  const { hooks } = await listHooks(path.join(config.hooksDir, STANDBY_ELIGIBLE_EVENT), config);
   const hook = hooks.find(({ name }) => name === request.hook);
   if (hook !== undefined && (await readDigest(hook.file)) === request.digest) return hook;
   telemetry.hookDiffers(request.hook);

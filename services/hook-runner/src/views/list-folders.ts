@@ -18,7 +18,7 @@ export function parseHookEventName(name: string): HookEventName {
 /** Lists each event's hooks in run order, along with the folder entries that are ignored. */
 export async function listHookFolders(config: Config, event: string | undefined): Promise<HookFolder[]> {
   const names = event === undefined ? HOOK_EVENT_NAMES : [parseHookEventName(event)];
-  const misplaced = await findMisplacedHooks(config.hooksDir, config.ignoredSuffixes);
+  const misplaced = await findMisplacedHooks(config.hooksDir, config);
   const folders = await Promise.all(names.map((name) => viewFolder(config, name)));
   for (const { file, meant } of misplaced)
     folders
@@ -39,7 +39,7 @@ async function viewFolder(
     parameters: Object.entries(parameters).map(([name, meaning]) => ({ name, meaning })),
   };
   try {
-    const { hooks, ignored } = await listHooks(path.join(hooksDir, event), ignoredSuffixes, stateDir);
+    const { hooks, ignored } = await listHooks(path.join(hooksDir, event), { ignoredSuffixes, stateDir });
     const providedVariables = [...Object.keys(parameters), ...allowedEnv];
     const views = hooks.map(async ({ name, file, declared, fault, unsafe }) => ({
       name,

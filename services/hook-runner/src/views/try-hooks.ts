@@ -48,7 +48,7 @@ export async function runHooksManually(
   const environment = buildEnvironment(parameters, { ...deps.env, ...allowed }, config.allowedEnv);
   const baseReply = { event, folder, environment };
   if (dry_run) {
-    const { hooks } = await listHooks(folder, config.ignoredSuffixes, config.stateDir);
+    const { hooks } = await listHooks(folder, config);
     const not_run = selectHooks(hooks, parameters).map((hook) => hook.name);
     return { ...baseReply, run: null, status: null, results: [], not_run };
   }
