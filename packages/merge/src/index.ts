@@ -61,7 +61,7 @@ export {
   MEMBERSHIP_LIMIT_ADVICE,
 } from './rules/membership-limit.ts';
 export { withStoredProperties } from './rules/properties.ts';
-export { getTreeRules } from './rules/tree-rules.ts';
+export { getRuleSet, type RuleSet } from './rules/rule-set.ts';
 export {
   assertMembershipsDecided,
   canMatchMissingGrain,

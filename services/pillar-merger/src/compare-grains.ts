@@ -16,7 +16,7 @@ import { getExplicitCollections, joinMemberships, type MinionRecord } from '@col
 import {
   dropUnreferencedHiddenKeys,
   type EstateLookup,
-  getTreeRules,
+  getRuleSet,
   limitRuleMemberships,
   type MergedRecords,
   type MergePlan,
@@ -68,7 +68,7 @@ function assertPlanMatchesGrains(
 ): void {
   if (storedPlan?.kind === 'unknown_minion') return;
   const { master, minionId: id } = request;
-  const rules = getTreeRules(view.tree());
+  const rules = getRuleSet(view.tree().records);
   if (!rules.testsFacts && storedPlan && !hasGrainReferences(storedPlan.merged)) return;
   const minion = view.minion(master, id);
   const sent = parseGrains(request.grains);

@@ -4,7 +4,7 @@ import { ColonnadeError, formatShortList, type InventoryFacts, LIMITS } from '@c
 import type { MinionRecord } from '@colonnade/contracts/records';
 import type { CollectionTree } from '../tree.ts';
 import { limitRuleMemberships } from './evaluate.ts';
-import { getTreeRules } from './tree-rules.ts';
+import { getRuleSet } from './rule-set.ts';
 
 const MAX_LISTED_COLLECTIONS = 3;
 
@@ -44,7 +44,7 @@ export function assertMembershipsFit(
 ): void {
   if (!isAtMembershipLimit(minion)) return;
   const { master, id, collections } = minion;
-  const { testsFacts, findMatches } = getTreeRules(tree);
+  const { testsFacts, findMatches } = getRuleSet(tree.records);
   const matchedIds = findMatches({ master, id, facts: testsFacts ? readFacts() : undefined });
   const droppedIds = listDroppedIds(master, collections, matchedIds);
   if (droppedIds.length === 0) return;

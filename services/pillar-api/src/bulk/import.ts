@@ -10,6 +10,7 @@ import {
   zBulkRecord,
 } from '@colonnade/contracts';
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
+import { getRuleSet } from '@colonnade/merge';
 import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import type { Principal } from '../auth/authenticate.ts';
 import { viewPlanOutcome } from '../effects/coverage.ts';
@@ -20,7 +21,6 @@ import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { listPerMinionRecipes } from '../generated-values/slots.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import { computeImportedMemberships } from '../minions/membership/reconcile.ts';
-import { getRuleSet } from '../minions/membership/rule-set.ts';
 import { listMinionFacingPillars } from '../pipeline/records.ts';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import type { ExchangeGateway } from '../subscriptions/exchange.ts';

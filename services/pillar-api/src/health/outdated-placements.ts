@@ -16,7 +16,7 @@ import {
   type PillarRecord,
 } from '@colonnade/estate-store';
 import type { ExportStoppedMinion } from '@colonnade/health';
-import { getRuleSet } from '../minions/membership/rule-set.ts';
+import { getRuleSet } from '@colonnade/merge';
 import { formatMinionKey } from '../minions/reach.ts';
 
 /**

@@ -6,12 +6,11 @@ import {
   type MinionRecord,
   type OutboxDraft,
 } from '@colonnade/estate-store';
-import { countExcessMemberships } from '@colonnade/merge';
+import { countExcessMemberships, type RuleSet } from '@colonnade/merge';
 import { batchKeys } from '../effects/key-batches.ts';
 import { buildMinionEvent } from '../estate/estate-events.ts';
 import { type ChangeEvaluation, type CrowdedMinion, filterChangesByKind } from '../estate/pipeline-types.ts';
 import type { MinionWithFacts } from '../minions/membership/candidates.ts';
-import type { RuleSet } from '../minions/membership/rule-set.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 
 /** A minion as a change leaves it, along with its stored record. */

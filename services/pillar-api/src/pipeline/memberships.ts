@@ -5,7 +5,7 @@ import {
   type MinionRecord,
   type Mutation,
 } from '@colonnade/estate-store';
-import { isAtMembershipLimit } from '@colonnade/merge';
+import { getRuleSet, isAtMembershipLimit } from '@colonnade/merge';
 import { readMinions } from '../effects/estate-diff.ts';
 import { batchKeys } from '../effects/key-batches.ts';
 import {
@@ -18,12 +18,11 @@ import type { Estate } from '../estate/estate.ts';
 import type { ChangeEvaluation, ChangeRequest, MinionRecordChange } from '../estate/pipeline-types.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import {
+  listExistingCollections,
   type MinionWithFacts,
   readAffectedMinions,
-  toSortedCollections,
 } from '../minions/membership/candidates.ts';
 import { buildMembershipWrite, changesMemberships, matchRules } from '../minions/membership/reconcile.ts';
-import { getRuleSet } from '../minions/membership/rule-set.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import { type FullMinion, findCrowdedMinions } from './crowded-minions.ts';
 import { deletesCollection } from './stage.ts';
@@ -63,7 +62,9 @@ export async function addRuleMembershipChanges(
     [...after].filter(([id, collection]) => before.get(id)?.rule !== collection?.rule),
   );
   const ruleSet = getRuleSet(
-    changedRules.size === 0 ? storedCollections : toSortedCollections(new Map([...before, ...changedRules])),
+    changedRules.size === 0
+      ? storedCollections
+      : listExistingCollections(new Map([...before, ...changedRules])),
   );
   if (bulk && changedRules.size === 0 && !ruleSet.hasRules) return unchanged;
   const matchedAt = changedRules.size === 0 ? undefined : (await readClockAndChangedKeys(store)).clock;

@@ -1,11 +1,9 @@
 import { decodeTree, type InventoryFacts, LIMITS, zInventoryFacts } from '@colonnade/contracts';
 import type { Clock, CollectionRecord, MinionRecord } from '@colonnade/estate-store';
-import { isAtMembershipLimit } from '@colonnade/merge';
-import { compareCodePoints } from '@colonnade/value';
+import { getRuleSet, isAtMembershipLimit } from '@colonnade/merge';
 import type { Estate } from '../../estate/estate.ts';
 import { readClockAndChangedKeys } from '../../estate/read-snapshot.ts';
 import { formatMinionKey } from '../reach.ts';
-import { getRuleSet } from './rule-set.ts';
 
 type Store = Pick<Estate['store'], 'listMinions' | 'pickMinions' | 'pickInventories'>;
 
@@ -44,7 +42,7 @@ export async function* readAffectedMinions(
   collections: CollectionRecordsById,
 ): AsyncGenerator<MinionWithFacts> {
   if (collections.size === 0) return;
-  const { findMatches, hasRules } = getRuleSet(toSortedCollections(collections));
+  const { findMatches, hasRules } = getRuleSet(listExistingCollections(collections));
   const mayLeave = (minion: MinionRecord) =>
     isAtMembershipLimit(minion) || (minion.byRule ?? []).some((id) => collections.has(id));
   for await (const page of readMinionsWithFacts(store, undefined, (minion) => hasRules || mayLeave(minion)))
@@ -53,9 +51,8 @@ export async function* readAffectedMinions(
     );
 }
 
-export function toSortedCollections(collections: CollectionRecordsById): CollectionRecord[] {
-  const existing = [...collections.values()].filter((collection) => collection !== undefined);
-  return existing.sort((a, b) => compareCodePoints(a.id, b.id));
+export function listExistingCollections(collections: CollectionRecordsById): CollectionRecord[] {
+  return [...collections.values()].filter((collection) => collection !== undefined);
 }
 
 /** Returns the minions whose record or inventory has been written since then. Undefined stands for all minions. */

@@ -1,12 +1,11 @@
 import { ColonnadeError, decodeTree, LIMITS, zInventoryFacts } from '@colonnade/contracts';
 import { getExplicitCollections, joinMemberships, type MinionRecord } from '@colonnade/estate-store';
-import { type CandidateMinion, limitRuleMemberships } from '@colonnade/merge';
+import { type CandidateMinion, getRuleSet, limitRuleMemberships, type RuleSet } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
 import type { Estate } from '../../estate/estate.ts';
 import { buildMinionEvent } from '../../estate/estate-events.ts';
 import { type ChangeEvaluation, createRequestlessActor } from '../../estate/pipeline-types.ts';
 import { type MinionWithFacts, readMinionsWithFacts } from './candidates.ts';
-import { getRuleSet, type RuleSet } from './rule-set.ts';
 
 type Store = Estate['store'];
 type MembershipUpdate = MinionWithFacts & { collections: readonly string[] };

@@ -1,11 +1,11 @@
 import type { Clock, CollectionRecord } from '@colonnade/estate-store';
+import { getRuleSet } from '@colonnade/merge';
 import { indexCollections } from '../../estate/collection-index.ts';
 import type { Estate } from '../../estate/estate.ts';
 import { readClockAndChangedKeys } from '../../estate/read-snapshot.ts';
 import { formatMinionKey } from '../reach.ts';
 import { type CollectionRecordsById, findChangedMinions, readAffectedMinions } from './candidates.ts';
 import { changesMemberships, matchRules, reconcileMemberships } from './reconcile.ts';
-import { getRuleSet } from './rule-set.ts';
 
 /** Long enough for writes that began under the previous rules to finish. */
 const SECOND_PASS_MS = 60_000;
