@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { compareCodePoints } from '@colonnade/value';
 import type { Clock } from '../records/bookkeeping.ts';
 import type { CollectionRecord } from '../records/records.ts';
 import type { RowStore } from '../records/rows.ts';
@@ -28,15 +29,10 @@ export function createCollectionCache() {
       const current = lookUp(clock);
       if (current !== undefined) return current;
       const changed = await readChangedKeys(rows, clock, previous?.clock);
-      if (previous !== undefined && changed !== 'all' && !changed.includes('collections'))
-        return { ...previous, clock };
-      // Unchanged records stay the same objects too, so that callers can keep what they have derived from them.
-      const previousById = new Map(previous?.collections.map((collection) => [collection.id, collection]));
-      const collections = (await rows.find('collections')).map((collection) => {
-        const before = previousById.get(collection.id);
-        return before !== undefined && isDeepStrictEqual(before, collection) ? before : collection;
-      });
-      return { collections, from: clock.tick, clock };
+      if (previous === undefined || changed === 'all')
+        return { collections: await readAll(rows, previous), from: clock.tick, clock };
+      if (!changed.includes('collections')) return { ...previous, clock };
+      return { collections: await readWritten(rows, previous), from: clock.tick, clock };
     },
     /** Call this only if the entry's tick cannot be rolled back, because that tick would then be used again. */
     save(entry: Entry): Entry['collections'] {
@@ -45,4 +41,22 @@ export function createCollectionCache() {
       return entry.collections;
     },
   };
+}
+
+/** Reads only the collections that were written since, unless their number shows that one was deleted. */
+async function readWritten(rows: RowStore, previous: Entry): Promise<Entry['collections']> {
+  const written = await rows.find('collections', { where: { tick: { above: previous.clock.tick } } });
+  const writtenIds = new Set(written.map(({ id }) => id));
+  const collections = [...previous.collections.filter(({ id }) => !writtenIds.has(id)), ...written];
+  if (collections.length !== (await rows.count('collections', {}))) return await readAll(rows, previous);
+  return collections.sort((a, b) => compareCodePoints(a.id, b.id));
+}
+
+/** Unchanged records stay the same objects, so that callers can keep what they have derived from them. */
+async function readAll(rows: RowStore, previous: Entry | undefined): Promise<Entry['collections']> {
+  const previousById = new Map(previous?.collections.map((collection) => [collection.id, collection]));
+  return (await rows.find('collections')).map((collection) => {
+    const before = previousById.get(collection.id);
+    return before !== undefined && isDeepStrictEqual(before, collection) ? before : collection;
+  });
 }
