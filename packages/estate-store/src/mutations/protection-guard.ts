@@ -7,10 +7,12 @@ import { toMinionKey } from '../rules/page.ts';
 import {
   assertNoFactsInProtectedRules,
   type ChangeFootprint,
+  type FleetLookup,
   findProtectionHits,
   HeldError,
   MINION_LOOKUP_BATCH_SIZE,
   type ProtectionHit,
+  readDescendants,
 } from '../rules/protection.ts';
 import type { PackedMutation, TxWithMutationHook } from './mutations.ts';
 import type { BatchHeader, Transaction } from './transaction.ts';
@@ -20,8 +22,8 @@ import { VETO_HOOK_KEY } from './veto-hook.ts';
 /** The changes that the guard has observed during a tick. */
 type ObservedChanges = {
   keys: Set<string>;
-  /** All collections, as they were before the first change to any of them. */
-  collections?: readonly CollectionRecord[];
+  /** The written collections as they were before, or undefined for a new one. */
+  collections: Map<string, CollectionRecord | undefined>;
   inventories: string[];
   /** The tasks whose state changed. They may have been live before the change. */
   advancedTasks: Set<string>;
@@ -52,6 +54,7 @@ export async function writeTickWithProtectionCheck(
   return await transaction.writeTick(header, async (tx) => {
     const observed: ObservedChanges = {
       keys: new Set(),
+      collections: new Map(),
       inventories: [],
       advancedTasks: new Set(),
       settings: new Set(),
@@ -62,9 +65,8 @@ export async function writeTickWithProtectionCheck(
       tx.markChanged(key);
     };
     await run({ ...tx, markChanged, watch: (mutation) => watch(tx, observed, mutation) });
-    const { rows } = tx;
     if (observed.settings.size > 0 || (protections.length > 0 && observed.keys.has('collections')))
-      assertNoFactsInProtectedRules(await rows.find('protections'), await rows.find('collections'));
+      await checkProtectedRules(tx);
     const hits = protections.length === 0 ? [] : await evaluateProtections(tx, protections, observed);
     const blockingIds = hits.filter((hit) => !hasPass(hit)).map(({ protection }) => protection.id);
     if (isTrial || blockingIds.length > 0) throw new HeldError(blockingIds);
@@ -73,9 +75,15 @@ export async function writeTickWithProtectionCheck(
   /** Records the details that the change keys do not reveal. */
   async function watch({ rows }: Tx, observed: ObservedChanges, mutation: PackedMutation): Promise<void> {
     const [table = ''] = mutation.kind.split('.');
-    if (table === 'collection' && protections.length > 0)
-      observed.collections ??= await rows.find('collections');
     switch (mutation.kind) {
+      case 'collection.put':
+      case 'collection.rule':
+      case 'collection.delete': {
+        const { id } = mutation.kind === 'collection.put' ? mutation.record : mutation;
+        if (protections.length > 0 && !observed.collections.has(id))
+          observed.collections.set(id, await rows.get('collections', id));
+        return;
+      }
       case 'inventory.put':
         if (!mutation.isHarmless) observed.inventories.push(toMinionKey(mutation.record));
         return;
@@ -94,23 +102,40 @@ export async function writeTickWithProtectionCheck(
   }
 }
 
+async function checkProtectedRules(tx: Tx): Promise<void> {
+  const protections = await tx.rows.find('protections');
+  const rootIds = protections.flatMap(({ collection }) => collection ?? []);
+  const roots = listExisting(await tx.rows.getAll('collections', rootIds));
+  assertNoFactsInProtectedRules(protections, [
+    ...roots,
+    ...(await readDescendants(createFleetLookup(tx), rootIds)),
+  ]);
+}
+
+function createFleetLookup({ rows }: Tx): FleetLookup {
+  return {
+    listMasters: () => rows.find('masters'),
+    pickMinions: (keys) => rows.getAll('minions', keys),
+    hasMinion: rows.hasMinion,
+    listChildren: (parentId) => rows.find('collections', { where: { parentId } }),
+  };
+}
+
+function listExisting(collections: ObservedChanges['collections']): CollectionRecord[] {
+  return [...collections.values()].filter((collection) => collection !== undefined);
+}
+
 async function evaluateProtections(
   tx: Tx,
   protections: readonly ProtectionRecord[],
   observed: ObservedChanges,
 ): Promise<ProtectionHit[]> {
-  const { rows } = tx;
   const { keys, inventories, settings } = observed;
   const isChanged = ({ id, via }: ProtectionRecord) =>
     settings.has(`protection ${id}`) || (via !== undefined && settings.has(`repository ${via}`));
   const settingsHits = protections.filter(isChanged).map((protection) => ({ protection }));
   if (keys.size + inventories.length === 0) return settingsHits;
-  const fleet = {
-    listMasters: () => rows.find('masters'),
-    pickMinions: (minionKeys: readonly string[]) => rows.getAll('minions', minionKeys),
-    hasMinion: rows.hasMinion,
-    listChildren: (parentId: readonly string[]) => rows.find('collections', { where: { parentId } }),
-  };
+  const fleet = createFleetLookup(tx);
   const others = protections.filter((protection) => !isChanged(protection));
   return [...settingsHits, ...(await findProtectionHits(others, await readFootprint(tx, observed), fleet))];
 }
@@ -121,7 +146,7 @@ async function readFootprint(tx: Tx, observed: ObservedChanges): Promise<ChangeF
     (key) => /^(?:scope:(?:task:)?|minion:|master:|task:)/u.exec(key)?.[0] ?? '',
   );
   const getIds = (kind: string) => (byKind.get(kind) ?? []).map((key) => key.slice(kind.length));
-  const hasUnknown = getIds('').some((key) => key !== 'collections' || observed.collections === undefined);
+  const hasUnknown = getIds('').some((key) => key !== 'collections' || observed.collections.size === 0);
   const masters = [...(await readBeforeAndAfter(tx, 'masters', getIds('master:')))].filter(
     ([, [before, after]]) => !isDeepStrictEqual(before?.envs, after?.envs) || before?.serve !== after?.serve,
   );
@@ -132,10 +157,11 @@ async function readFootprint(tx: Tx, observed: ObservedChanges): Promise<ChangeF
     const task = await tx.rows.get('tasks', id);
     if (task !== undefined && isLive(task)) tasks.push(task);
   }
+  const written = await tx.rows.getAll('collections', [...observed.collections.keys()]);
   return {
     // Treat a change that the guard cannot classify as affecting every minion.
     scopes: hasUnknown ? ['base'] : getIds('scope:'),
-    collections: observed.collections && [observed.collections, await tx.rows.find('collections')],
+    collections: [listExisting(observed.collections), listExisting(written)],
     minions: await readBeforeAndAfter(tx, 'minions', getIds('minion:')),
     masters: masters.map(([id]) => id),
     tasks,

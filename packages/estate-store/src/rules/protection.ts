@@ -60,7 +60,7 @@ type Collection = Pick<CollectionRecord, 'id' | 'parentId' | 'rule'>;
 export type ChangeFootprint = {
   /** The pillarenvs whose pillars or schemas change. Task scopes are covered by `tasks` instead. */
   scopes: Iterable<string>;
-  /** All collections. If none of them changes, `FleetLookup.listChildren` can provide the few that matter instead. */
+  /** At least the collections that change. `FleetLookup.listChildren` provides any others that matter. */
   collections: BeforeAndAfter<readonly Collection[]> | undefined;
   /** The changed minions. `before` or `after` is undefined if the minion does not exist at that point. */
   minions: ReadonlyMap<string, BeforeAndAfter<Memberships | undefined>>;
@@ -108,9 +108,11 @@ export async function findProtectionHits(
     ...protections.flatMap(({ collection }) => collection ?? []),
     ...Object.values(reaches).flatMap(({ collections }) => [...collections]),
   ];
-  const expandSubtrees = createSubtreeExpander(
-    footprint.collections?.flat() ?? (await readDescendants(fleet, rootIds)),
-  );
+  // A moved collection is one of the roots, so its descendants are found under both of its parents.
+  const expandSubtrees = createSubtreeExpander([
+    ...(footprint.collections?.flat() ?? []),
+    ...(await readDescendants(fleet, rootIds)),
+  ]);
   const hits: ProtectionHit[] = [];
   for (const protection of protections) {
     if (await isProtectionReached(protection, reaches.reviewed, expandSubtrees, fleet)) {
@@ -126,7 +128,10 @@ export async function findProtectionHits(
   return hits;
 }
 
-async function readDescendants(fleet: FleetLookup, rootIds: readonly string[]): Promise<Collection[]> {
+export async function readDescendants(
+  fleet: Pick<FleetLookup, 'listChildren'>,
+  rootIds: readonly string[],
+): Promise<Collection[]> {
   const descendants = new Map<string, Collection>();
   for (let parents = rootIds; parents.length > 0;) {
     const children = (await fleet.listChildren(parents)).filter(({ id }) => !descendants.has(id));
