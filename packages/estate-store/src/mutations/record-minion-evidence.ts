@@ -71,8 +71,9 @@ async function recordStates(rows: RowStore, evidence: MinionEvidence): Promise<v
   if (generation !== undefined) {
     const findTick = await loadMinionChangeTickLookup(
       rows,
-      generation.verdicts.flatMap(({ compiled }) => compiled?.clock ?? []),
-      generation.verdicts.map(toMinionKey),
+      generation.verdicts.flatMap(({ master, id, compiled }) =>
+        compiled ? { master, id, clock: compiled.clock } : [],
+      ),
     );
     for (const verdict of generation.verdicts)
       updateState(verdict, (row) => applyGenerationVerdict(row, verdict, generation.id, findTick));

@@ -7,7 +7,7 @@ import { toMinionKey } from '../rules/page.ts';
 /** Returns the last tick up to `clock` that may have changed a minion's pillar. It can be too late, but never too early. */
 type FindChangeTick = (minion: { master: string; id: string }, clock: number) => number;
 
-/** The last shared change is usually among the first few, unless many minions are registering. */
+/** The change that caused a compile is usually among the newest few, unless many minions are registering. */
 const SMALL_WINDOW = 32;
 const LARGE_WINDOW = 4096;
 const ALL_MINIONS = '*';
@@ -19,15 +19,23 @@ const COLLECTION_PREFIX = 'collection:';
  */
 export async function loadMinionChangeTickLookup(
   rows: RowStore,
-  clocks: readonly number[],
+  compiles: readonly { master: string; id: string; clock: number }[],
+): Promise<FindChangeTick> {
+  if (compiles.length === 0) return (_, clock) => clock;
+  const last = Math.max(...compiles.map(({ clock }) => clock));
+  const minionKeys = compiles.map(toMinionKey);
+  const smallWindow = await readWindow(rows, last, SMALL_WINDOW);
+  const findRecentTick = await createTickFinder(rows, smallWindow, minionKeys);
+  if (compiles.every((compile) => findRecentTick(compile, compile.clock) > smallWindow.floor))
+    return findRecentTick;
+  return await createTickFinder(rows, await readWindow(rows, last, LARGE_WINDOW), minionKeys);
+}
+
+async function createTickFinder(
+  rows: RowStore,
+  { byReach, floor }: Awaited<ReturnType<typeof readWindow>>,
   minionKeys: readonly string[],
 ): Promise<FindChangeTick> {
-  if (clocks.length === 0) return (_, clock) => clock;
-  const first = Math.min(...clocks);
-  const last = Math.max(...clocks);
-  const smallWindow = await readWindow(rows, last, SMALL_WINDOW);
-  const isEnough = smallWindow.byReach.get(ALL_MINIONS)?.some(({ tick }) => tick <= first);
-  const { byReach, floor } = isEnough ? smallWindow : await readWindow(rows, last, LARGE_WINDOW);
   const collectionReaches = [...byReach.keys()].filter((reach) => reach?.startsWith(COLLECTION_PREFIX));
   const listOwnReaches = await loadCollectionReaches(rows, collectionReaches.length > 0 ? minionKeys : []);
   return (minion, clock) => {
