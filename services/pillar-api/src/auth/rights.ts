@@ -16,6 +16,7 @@ import {
   ROLE_PERMISSIONS,
   type Team,
 } from '@colonnade/contracts';
+import { memoize } from '@colonnade/merge';
 import type { CallerAccess } from './caller-access.ts';
 import { locateTask } from './task-places.ts';
 
@@ -202,6 +203,11 @@ export function hasPermissionEverywhere(
   );
 }
 
+const indexParents = memoize(
+  (collections: readonly { id: string; parentId: string | undefined }[]) =>
+    new Map(collections.map(({ id, parentId }) => [id, parentId])),
+);
+
 /**
  * Returns a list filter that accepts the targets on which the caller has the permission, based on the current
  * collection tree. Pass a task or its pillar through `locateTask` first.
@@ -213,7 +219,7 @@ export async function createPermissionFilter(
   access.checks.count += 1;
   if (access.estateWide.has(permission)) return () => true;
   const collections = dependsOnTree(access, permission) ? await access.tree.listCollections() : [];
-  const getBranch = createBranchLookup(new Map(collections.map(({ id, parentId }) => [id, parentId])));
+  const getBranch = createBranchLookup(indexParents(collections));
   return (place) => may(access, permission, place, getBranch);
 }
 

@@ -5,7 +5,7 @@ import type { CallerAccess } from '../auth/caller-access.ts';
 import { createPermissionFilter } from '../auth/rights.ts';
 import { indexCollections } from './collection-index.ts';
 
-type Store = CallerAccess['tree'] & Pick<EstateStore, 'pickMinionKeys'>;
+type Store = CallerAccess['tree'] & Pick<EstateStore, 'pickMinionKeys' | 'hasMinion'>;
 
 /** Stands for the protections that a team doesn't see. It has no approvers, and knows every token. */
 export const WITHHELD_PROTECTION: ProtectionRecord = {
@@ -38,20 +38,16 @@ export async function maskProtections(
 export async function createProtectionVisibility(store: Store, teams: readonly TeamGrant[]) {
   const canRead = await createPermissionFilter({ access: buildTeamAccess(store, teams) }, 'estate:read');
   const verdicts = new Map<string, boolean>();
-  let ownMembers: Set<string> | undefined;
-
-  async function listMembers(roots: readonly string[]): Promise<readonly string[]> {
-    const collections = [...indexCollections(await store.listCollections()).withDescendants(roots)];
-    return collections.length === 0 ? [] : await store.pickMinionKeys({ collections });
-  }
 
   /** A foreign minion in one of the team's collections counts too, because its protection holds the team's changes. */
   async function isConcerned(tgtId: string): Promise<boolean> {
     if (canRead({ tgtType: 'collection', tgtId })) return true;
-    const members = await listMembers([tgtId]);
+    const { withDescendants } = indexCollections(await store.listCollections());
+    const covered = [...withDescendants([tgtId])];
+    const members = await store.pickMinionKeys({ collections: covered });
     if (members.map(splitMinionKey).some(({ master, id }) => canRead(minionTarget(id, master)))) return true;
-    ownMembers ??= new Set(await listMembers(teams.flatMap(({ collections }) => collections)));
-    return !ownMembers.isDisjointFrom(new Set(members));
+    const own = [...withDescendants(teams.flatMap(({ collections }) => collections))];
+    return own.length > 0 && (await store.hasMinion({ inEach: [own, covered] }));
   }
 
   async function canSee({ collection }: Pick<ProtectionRecord, 'collection'>): Promise<boolean> {
