@@ -144,6 +144,7 @@ const NEW_FIELDS = new Map([
   [current.hooksHistory.subject, ['.runs.results.stdout', '.runs.can_retry']],
   [current.kmsJwks.subject, ['.revoked', '.reading_keys']],
   [current.hooksRequestGeneration.subject, ['.stranded']],
+  [current.mergerExplain.subject, ['.omitted_lookups']],
   [current.hooksGetMinionPolicyStatus.subject, ['.sources']],
 ]);
 

@@ -18,6 +18,7 @@ export {
   describeAmbiguousLookupNames,
   describeMigrationChanges,
 } from './migration-changes.ts';
+export { findNeededLookups, MAX_UNKNOWN_LOOKUPS_LISTED, mergeWithUsedLookups } from './needed-lookups.ts';
 export {
   assertOutlineAllowed,
   assertValidOutline,

@@ -20,6 +20,8 @@ import {
   createCollectionTree,
   type MergedKey,
   type MergedRecords,
+  mergeScopes,
+  mergeWithUsedLookups,
   type PillarenvPolicy,
   planMerge,
 } from '@colonnade/merge';
@@ -40,16 +42,22 @@ export async function explainMerge(
   request: ExplainRequest,
   deps: { estate: Pick<EstateCache, 'read'>; policy: PillarenvPolicy },
   call: CallContext,
-): Promise<Explanation> {
-  const { master, minion_id: minionId, pillarenv } = request;
+): Promise<z.output<typeof mergerExplain.response>> {
+  const { master, minion_id: minionId, pillarenv, used_lookups: used } = request;
   const { clock, result } = await deps.estate.read(call, (currentView) => {
     const view = request.former === undefined ? currentView : createPastView(currentView, request.former);
     requireCollections(view, request.collections ?? []);
     const mergeRequest = { master, minionId, pillarenv, tokenId: undefined };
-    const plan = planMerge(createOverlayView(view, request), mergeRequest, deps.policy);
+    const overlay = createOverlayView(view, request);
+    const plan = planMerge({ ...overlay, scope: () => [] }, mergeRequest, deps.policy);
+    if (plan.kind === 'unknown_minion') return plan;
+    const keys =
+      used === undefined
+        ? { merged: mergeScopes(plan.scopes, overlay.scope), omitted: 0 }
+        : mergeWithUsedLookups(plan.scopes, overlay.scope, used);
     // Hypothetical memberships don't come from rules.
     const byRule = request.collections === undefined ? view.minion(master, minionId)?.byRule : undefined;
-    return { ...plan, byRule };
+    return { ...plan, ...keys, byRule };
   });
   if (result.kind === 'unknown_minion') {
     const message = isServiceMember(request)
@@ -67,6 +75,7 @@ export async function explainMerge(
     ...(result.byRule === undefined ? {} : { rule_collections: [...result.byRule] }),
     scopes: [...result.scopes],
     keys: sortedEntries.map(([name, key]) => explainKey(name, key, request.omit_values === true)),
+    ...(result.omitted > 0 && { omitted_lookups: result.omitted }),
   };
 }
 

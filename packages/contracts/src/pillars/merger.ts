@@ -126,8 +126,13 @@ export const mergerExplain = defineEndpoint({
     former: zPastMemberships.optional(),
     /** Merges by the rules from before the store was migrated. */
     before_migration: z.boolean().optional(),
+    /** Allows leaving out every lookup secret that neither these secrets nor the minion's pillars refer to. */
+    used_lookups: z.array(z.string()).optional(),
   }),
-  response: zExplanation,
+  response: zExplanation.extend({
+    /** The number of secrets that were left out because of `used_lookups`, if any. */
+    omitted_lookups: int().optional(),
+  }),
 });
 
 /**

@@ -77,7 +77,7 @@ export async function explainCurrentPillar(
  * @throws ColonnadeError see explainCurrentPillar
  */
 export async function listCurrentScopes(deps: Deps, request: ExplainRequest): Promise<readonly string[]> {
-  const merge = await fetchExplanation(deps, { ...request, omit_values: true });
+  const merge = await fetchExplanation(deps, { ...request, omit_values: true, used_lookups: [] });
   await deps.guard?.requireMerge(merge);
   return merge.scopes;
 }
@@ -171,9 +171,12 @@ async function withMerges(
 }
 
 async function fetchExplanation({ bus, call }: Deps, request: ExplainRequest): Promise<ExplainResponse> {
-  return await bus.request(mergerExplain, request, call).catch((error) => {
-    throw explainTooLarge(error, request);
-  });
+  const { omitted_lookups: omitted, ...explanation } = await bus
+    .request(mergerExplain, request, call)
+    .catch((error) => {
+      throw explainTooLarge(error, request);
+    });
+  return omitted ? { ...explanation, lookups: { env: BASE_ENV, failing: [], omitted } } : explanation;
 }
 
 function withoutValues(changes: readonly ResolvedPreviewChange[]): Pick<ExplainRequest, 'changes'> {

@@ -1,11 +1,14 @@
 import { ColonnadeError, type ExplainResponse, LIMITS, toIsoTime } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
+import { memoize, type Scope } from '@colonnade/merge';
 import { toCanonicalBytes } from '@colonnade/value';
 import { readScopesCached } from '../estate/scope-cache.ts';
 import { toDisplayContent, toDisplayValue, toOutlineFields } from '../estate/view-fields.ts';
 
 type Origin = ExplainResponse['keys'][number]['winner'];
 type Store = Pick<EstateStore, 'snapshot' | 'listVersions'>;
+
+const indexByPid = memoize((scope: Scope) => new Map(scope.map((pillar) => [pillar.pid, pillar])));
 
 /**
  * Adds the value, user and time to every saved layer, as of the explanation's clock. Secrets are masked.
@@ -60,9 +63,9 @@ export async function createVersionFinder(store: Store, { keys, clock, at = cloc
   const origins = keys.flatMap(({ winner, overrode }) => [winner, ...overrode]);
   const scopes = [...new Set(origins.map(({ pillarenv }) => pillarenv))];
   const current = await readScopesCached(store, scopes);
-  const pillars = new Map([...current.values()].flat().map((pillar) => [pillar.pid, pillar]));
+  const indexes = [...current.values()].map(indexByPid);
   return async (pid: string): Promise<(PillarRecord & { purged?: boolean }) | undefined> => {
-    const pillar = pillars.get(pid);
+    const pillar = indexes.find((index) => index.has(pid))?.get(pid);
     if (pillar !== undefined && pillar.tick <= at) return pillar;
     return (await store.listVersions(pid, { after: at + 1, limit: 1, newestFirst: true }))[0];
   };

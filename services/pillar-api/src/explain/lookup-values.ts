@@ -115,7 +115,8 @@ export function describeLookupValues(
   const failing = [...failures]
     .filter(([name]) => valuesByName.has(name))
     .map(([name, reason]) => ({ name, reason }));
-  return values.length === 0 ? explanation : { ...explanation, keys, lookups: { env, failing } };
+  if (values.length === 0) return explanation;
+  return { ...explanation, keys, lookups: { ...explanation.lookups, env, failing } };
 }
 
 function toSharedName(pillarName: string): string {

@@ -2,14 +2,10 @@
 
 import { type ExplainResponse, getLookupName, toLookupPillarName } from '@colonnade/contracts';
 import { type EstateStore, usesEverything } from '@colonnade/estate-store';
-import { isHiddenKey, type LayeredPillarKey } from '@colonnade/merge';
-import { findReferenceTargets, toSharedName } from '../effects/reference-graph.ts';
+import { findNeededLookups, type LayeredPillarKey, MAX_UNKNOWN_LOOKUPS_LISTED } from '@colonnade/merge';
 import { isLookupKey } from './lookup-values.ts';
 
 type Key = ExplainResponse['keys'][number];
-
-/** If the minion's use is unknown, this many secrets are still listed. */
-const MAX_UNKNOWN_LISTED = 20;
 
 /**
  * Counts the lookup secrets that the minion doesn't use, instead of listing them.
@@ -29,43 +25,38 @@ export async function omitUnusedLookups(
   const neededNames = findNeededNames(explanation.keys, [...usedNames, ...wanted]);
   const keys = explanation.keys.filter(({ name }) => neededNames.has(name));
   const failing = lookups.failing.filter(({ name }) => neededNames.has(name));
-  const omitted = explanation.keys.length - keys.length + lookups.failing.length - failing.length;
-  if (omitted <= (isKnown ? 0 : MAX_UNKNOWN_LISTED)) return explanation;
+  const dropped = explanation.keys.length - keys.length + lookups.failing.length - failing.length;
+  const omitted = dropped + (lookups.omitted ?? 0);
+  if (omitted <= (isKnown ? 0 : MAX_UNKNOWN_LOOKUPS_LISTED)) return explanation;
   return { ...explanation, keys, lookups: { ...lookups, failing, omitted, are_unused: isKnown } };
 }
 
 /** Returns names that `omitUnusedLookups` is certain to leave out, judging by layers that are not resolved yet. */
 export async function predictOmittedLookups(
   store: Pick<EstateStore, 'getSecretUses'>,
-  { master, minion_id: id, keys }: ExplainResponse,
+  { master, minion_id, keys }: ExplainResponse,
   layered: ReadonlyMap<string, LayeredPillarKey>,
   wanted: readonly string[],
 ): Promise<Set<string>> {
-  if (keys.length <= MAX_UNKNOWN_LISTED) return new Set();
-  const isOmittable = (key: Key) => {
-    const layers = layered.get(key.name);
-    return (
-      getLookupName(key.name) !== undefined &&
-      layers !== undefined &&
-      isHiddenKey(layers) &&
-      !isPreviewed(key)
-    );
-  };
+  if (keys.length <= MAX_UNKNOWN_LOOKUPS_LISTED) return new Set();
+  const used = await listUsedLookups(store, { master, minion_id }, wanted);
+  const previewed = keys.filter(isPreviewed).flatMap(({ name }) => getLookupName(name) ?? []);
+  const records = [...layered.values()].flatMap(({ layers }) => layers);
+  const needed = findNeededLookups([records], [...used, ...previewed]);
+  const unneeded = Map.groupBy(keys, ({ name }) => getLookupName(name));
+  for (const name of [undefined, ...needed]) unneeded.delete(name);
+  if (unneeded.size <= MAX_UNKNOWN_LOOKUPS_LISTED) return new Set();
+  return new Set([...unneeded.values()].flat().map(({ name }) => name));
+}
+
+/** Returns the names of the secrets that the minion is known to look up, along with the wanted ones. */
+export async function listUsedLookups(
+  store: Pick<EstateStore, 'getSecretUses'>,
+  { master, minion_id: id }: Pick<ExplainResponse, 'master' | 'minion_id'>,
+  wanted: readonly string[] = [],
+): Promise<string[]> {
   const [use] = await store.getSecretUses([{ master, id }]);
-  const bySharedName = Map.groupBy(keys, ({ name }) => toSharedName(name));
-  const neededNames = new Set([
-    ...(use?.lookups ?? []).map(({ name }) => toLookupPillarName({ name })),
-    ...wanted.map((name) => toLookupPillarName({ name })),
-    ...keys.filter((key) => !isOmittable(key)).map(({ name }) => toSharedName(name)),
-  ]);
-  // The loop also visits the names that it adds.
-  for (const name of neededNames)
-    for (const key of bySharedName.get(name) ?? [])
-      for (const layer of layered.get(key.name)?.layers ?? [])
-        for (const target of findReferenceTargets(layer) ?? []) neededNames.add(toSharedName(target));
-  const unneeded = [...bySharedName].filter(([name]) => !neededNames.has(name));
-  if (unneeded.length <= MAX_UNKNOWN_LISTED) return new Set();
-  return new Set(unneeded.flatMap(([, values]) => values.map(({ name }) => name)));
+  return [...(use?.lookups ?? []).map(({ name }) => name), ...wanted];
 }
 
 function isPreviewed({ winner, overrode }: Key): boolean {

@@ -1,5 +1,6 @@
 import { type ExplainResponse, isServiceMember, minionEnv, type PastMemberships } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
+import { AUTO_ENV } from '@colonnade/merge';
 import { createFieldError } from '../estate/field-error.ts';
 import type { ChangeEntryPoint } from '../estate/pipeline-types.ts';
 import { previewWarnings } from '../estate/preview-warnings.ts';
@@ -14,7 +15,7 @@ import {
 } from '../explain/preview-changes.ts';
 import { buildCollectionMoveMutations, computeMembershipsAfterMove } from '../explain/preview-move.ts';
 import { createExplainGuard, redactGeneration } from '../explain/team-guard.ts';
-import { omitUnusedLookups } from '../explain/unused-lookups.ts';
+import { listUsedLookups, omitUnusedLookups } from '../explain/unused-lookups.ts';
 import { implement, type Route } from '../http/route.ts';
 import { previewMemberships } from '../minions/membership/preview.ts';
 import { requireLookupReferences } from '../pipeline/checks/lookup-access.ts';
@@ -50,7 +51,14 @@ export function explainRoutes({ estate, bus, kms }: RouteDeps): readonly Route[]
         wantedLookups: listWantedLookups(query),
       };
       const moment = at !== undefined && /^\d+$/u.test(at) ? Number(at) : at;
-      const explanation = await explainAt(deps, toExplainRequest(query), async () => [], moment);
+      const request = toExplainRequest(query);
+      // Only pillar-api knows the past values, what a team may count, and which lookups another pillarenv misses.
+      const canMergerOmit = at === undefined && deps.guard === undefined && request.pillarenv === AUTO_ENV;
+      const used =
+        canMergerOmit && deps.wantedLookups
+          ? { used_lookups: await listUsedLookups(estate.store, query, deps.wantedLookups) }
+          : {};
+      const explanation = await explainAt(deps, { ...request, ...used }, async () => [], moment);
       if (at !== undefined) return respond(query, explanation);
       const current = await withGeneration(explanation, deps, principal.access);
       return respond(query, deps.guard ? redactGeneration(current) : current);
