@@ -1,7 +1,7 @@
 // Checks that read only what a change can affect must find exactly what a pass over the whole estate finds.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { decodeTree, zInventoryFacts } from '@colonnade/contracts';
+import { decodeTree, joinOutline, zInventoryFacts } from '@colonnade/contracts';
 import {
   type EstateStore,
   findProtectionHits,
@@ -25,11 +25,14 @@ import { fc } from '@colonnade/test-support/property';
 import { fromPlain } from '@colonnade/value';
 import type { CollectionCoverageLookup } from '../src/effects/coverage.ts';
 import { findEffects } from '../src/effects/effects.ts';
-import { readEstateDiff } from '../src/effects/estate-diff.ts';
+import { readEstateDiff, readRecordDiff } from '../src/effects/estate-diff.ts';
 import { createReferenceCache, type ReferenceCache } from '../src/effects/reference-cache.ts';
+import { listReferrers } from '../src/effects/referrers.ts';
 import { readPartialSnapshot } from '../src/estate/read-snapshot.ts';
 import { draftSchema } from '../src/estate/schema-form.ts';
 import { createBrokenReferenceCheck } from '../src/health/broken-references.ts';
+import { measurePillarImpact } from '../src/minions/counts.ts';
+import { isLookupCollection } from '../src/minions/lookup-collections.ts';
 import { parseRule } from '../src/minions/membership/rule.ts';
 import { findMinionsGainingRecipes } from '../src/pipeline/checks/recipes.ts';
 import { addRuleMembershipChanges } from '../src/pipeline/memberships.ts';
@@ -285,10 +288,11 @@ test('the narrow checks find exactly what the full ones do, while another proces
 
     await using view = await store.openView();
     const change = await readEstateDiff(view, mutations);
-    const listGains = async (candidate: typeof change) =>
-      (await Array.fromAsync(findMinionsGainingRecipes(view, candidate), toJson)).sort();
-    const gains = await listGains(change);
-    assert.deepEqual(gains, await listGains({ ...change, movesScopes: true, envMasters: ['m'] }));
+    const listGains = async (candidate: typeof change, recipeScopes: Pick<Set<string>, 'has'>) =>
+      (await Array.fromAsync(findMinionsGainingRecipes(view, candidate, recipeScopes), toJson)).sort();
+    const gains = await listGains(change, (await references()).recipeScopes);
+    const widened = { ...change, movesScopes: true, envMasters: ['m'] };
+    assert.deepEqual(gains, await listGains(widened, { has: () => true }));
 
     if (mutations.every(({ kind }) => kind.startsWith('pillar.'))) {
       const collections = await store.listCollections();
@@ -389,7 +393,8 @@ async function measureReads(roles: number): Promise<Record<string, number>> {
   const createHealthCheck = (mutation: Mutation) => () => estate.write([mutation]).then(checkReferences);
   const createGainsCheck = (mutation: Mutation) => async () => {
     await using view = await store.openView();
-    return await Array.fromAsync(findMinionsGainingRecipes(view, await readEstateDiff(view, [mutation])));
+    const change = await readRecordDiff(view, [mutation]);
+    return await Array.fromAsync(findMinionsGainingRecipes(view, change, (await references()).recipeScopes));
   };
   const roleWrite = createPillar('role0', 'copy', { '!ref': 'app0:site' });
   const operations = {
@@ -438,11 +443,14 @@ test('a change of memberships reads none of the lookup secrets that the minion k
     createPillar('web', 'port', 80),
     ...Array.from({ length: 50 }, (_, i) => createPillar('m.secrets', `key${i}`, { '!ref': 'motd' })),
   ]);
+  const { recipeScopes } = await createReferenceCache(estate.store)();
   const tally = { rows: 0, seen: new WeakSet() };
   await using view = await countRows(estate.store, tally).openView();
   const change = await readEstateDiff(view, [putMinion('a', ['web', 'm.secrets'])]);
   assert.deepEqual(change.names.toSorted(), ['motd', 'port']);
-  assert.deepEqual(await Array.fromAsync(findMinionsGainingRecipes(view, change)), []);
+  assert.deepEqual(await Array.fromAsync(findMinionsGainingRecipes(view, change, recipeScopes)), []);
+  const registration = await readRecordDiff(view, [putMinion('new', ['m.secrets'], 'absent')]);
+  assert.deepEqual(await Array.fromAsync(findMinionsGainingRecipes(view, registration, recipeScopes)), []);
   assert.ok(tally.rows > 0 && tally.rows < 50, String(tally.rows));
   assert.equal((await readEstateDiff(view, [putMinion('a', ['web'])])).names.length, 52);
 });
@@ -485,4 +493,83 @@ test('health rechecks all minions after any change to base that can break a refe
   concurrentWrites.push(update(pillars[0], fromPlain({})));
   await writeAndGetTitle(putCollection('db', undefined, 'absent'));
   assert.equal((await checkReferences())[0]?.problem?.title, broken);
+});
+
+test('health rechecks the members of MASTER.secrets only after a change that can break a reference', async () => {
+  await using estate = await openTestEstate();
+  const target = createPillar('m.secrets', 'colonnade_secret/db', 1);
+  await estate.write([
+    putMasterEnvs([], 'absent'),
+    putCollection('m.secrets', undefined, 'absent'),
+    ...Array.from({ length: 50 }, (_, i) => putMinion(`${i}.example`, ['m.secrets'], 'absent')),
+    ...Array.from({ length: 20 }, (_, i) => createPillar('m.secrets', `colonnade_secret/${i}`, 1)),
+    createPillar('0.example', 'dsn', { '!ref': 'colonnade_secret/db' }),
+    target,
+  ]);
+  const tally = { rows: 0, seen: new WeakSet() };
+  const checkReferences = createBrokenReferenceCheck(
+    countRows(estate.store, tally),
+    createReferenceCache(estate.store),
+  );
+  assert.deepEqual(await checkReferences(), []);
+  await estate.write([createPillar('m.secrets', 'colonnade_secret/other', 1)]);
+  tally.rows = 0;
+  assert.deepEqual(await checkReferences(), []);
+  assert.ok(tally.rows < 50, String(tally.rows));
+
+  await estate.write([createPillar('0.example', 'motd', 1)]);
+  tally.rows = 0;
+  assert.deepEqual(await checkReferences(), []);
+  assert.ok(tally.rows < 20, `a change to one minion read ${tally.rows} rows`);
+  await estate.write([{ kind: 'pillar.delete', pid: target.record.pid, expectTick: undefined }]);
+  assert.equal((await checkReferences())[0]?.problem?.title, 'References are broken for 1 minion');
+});
+
+test("a pillar's impact reads neither other minions' pillars of that name nor unrelated outlines", async () => {
+  await using estate = await openTestEstate();
+  const others = Array.from({ length: 50 }, (_, i) => `role${i}`);
+  const own = createPillar('web', 'nginx', 1);
+  await estate.write([
+    putMasterEnvs([], 'absent'),
+    ...['web', ...others].map((id) => putCollection(id, undefined, 'absent')),
+    putMinion('a.example', ['web'], 'absent'),
+    ...others.map((id) => createPillar(id, 'nginx', { '!ref': 'port' })),
+    createPillar('a.example', 'nginx', 2),
+    own,
+  ]);
+  const references = createReferenceCache(estate.store);
+  const tally = { rows: 0, seen: new WeakSet() };
+  const store = countRows(estate.store, tally);
+  await store.listCollections();
+  tally.rows = 0;
+  const pillar = (await store.getPillar(own.record.pid)) ?? assert.fail();
+  assert.equal((await measurePillarImpact(store, pillar)).overridden, 1);
+  assert.deepEqual((await listReferrers(store, references, 'nginx', FULL_PAGE, () => true)).rows, []);
+  assert.ok(tally.rows < 50, String(tally.rows));
+  assert.equal((await listReferrers(store, references, 'port', FULL_PAGE, () => true)).rows.length, 50);
+});
+
+test('whether a collection holds only hidden pillars is judged from those written since the last view', async () => {
+  await using estate = await openTestEstate();
+  const createHidden = (key: string): Mutation => {
+    const { record } = createPillar('m.secrets', key, 1);
+    const value = joinOutline(fromPlain({ $enc: null }), { value: 'text', hidden: true });
+    return { kind: 'pillar.create', record: { ...record, value, isSecret: true } };
+  };
+  const tally = { rows: 0, seen: new WeakSet() };
+  const judgeAfter = async (...mutations: Mutation[]) => {
+    await estate.write(mutations);
+    await using view = await countRows(estate.store, tally).openView();
+    const [secrets] = await view.listCollections();
+    tally.rows = 0;
+    return [await isLookupCollection(view, secrets), tally.rows];
+  };
+  const secrets = putCollection('m.secrets', undefined, 'absent');
+  assert.deepEqual(await judgeAfter(secrets, createHidden('a'), createHidden('b')), [true, 2]);
+  assert.deepEqual(await judgeAfter(createHidden('c')), [true, 1]);
+  const visible = createPillar('m.secrets', 'motd', 1);
+  assert.deepEqual(await judgeAfter(visible), [false, 1]);
+  assert.deepEqual(await judgeAfter(createHidden('d')), [false, 2]);
+  const deletion: Mutation = { kind: 'pillar.delete', pid: visible.record.pid, expectTick: undefined };
+  assert.deepEqual(await judgeAfter(deletion), [true, 1]);
 });

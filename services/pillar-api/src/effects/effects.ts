@@ -6,7 +6,7 @@ import { type ComparedMinion, findAffectedCollections, streamAffectedMinions } f
 import { compareAll } from './compare-all.ts';
 import { findValidationDependencies } from './dependencies.ts';
 import { type EstateDiff, readEstateDiff } from './estate-diff.ts';
-import { batchKeys } from './key-batches.ts';
+import { batchKeys, KEYS_PER_QUERY } from './key-batches.ts';
 import type { EffectsOptions, ProblemSearchOptions, WatcherFactory } from './options.ts';
 import { compareSchemas, readSchemaChange, readSchemas } from './read-schemas.ts';
 import type { ReferenceCache } from './reference-cache.ts';
@@ -73,8 +73,16 @@ export async function reportWholePillarsToWatcher(
   return members;
 }
 
-/** Returns the names that a new minion and these minions have after the change, in any environment. */
-async function readNames(view: EstateView, change: EstateDiff, members: readonly ComparedMinion[]) {
+/**
+ * Returns the names that a new minion and these minions have after the change, in any environment.
+ * @param wanted the only stored names to read, which spares a master's lookup secrets
+ */
+async function readNames(
+  view: EstateView,
+  change: EstateDiff,
+  members: readonly ComparedMinion[],
+  wanted?: readonly string[],
+) {
   const { tree, envs } = change.fleets[1];
   const scopes = new Set([BASE_ENV]);
   for (const { minion, collections: sides } of members) {
@@ -85,7 +93,9 @@ async function readNames(view: EstateView, change: EstateDiff, members: readonly
   }
   const names = new Set(listAffectedNames(change.pillars.added));
   for await (const pillarenv of batchKeys(scopes))
-    for (const name of listAffectedNames((await view.pickPillars({ pillarenv })).filter(reachesMinions)))
+    for (const name of listAffectedNames(
+      (await view.pickPillars({ pillarenv, name: wanted })).filter(reachesMinions),
+    ))
       names.add(name);
   return names;
 }
@@ -103,14 +113,13 @@ export async function findBrokenReferences(
   options: Pick<ProblemSearchOptions, 'within' | 'onBroken'> = {},
 ): Promise<Effects> {
   const { within = [BASE_ENV] } = options;
-  const names =
-    findAffectedCollections(estate, within) === 'all'
-      ? graph.targets.keys()
-      : await readNames(
-          view,
-          estate,
-          (await Array.fromAsync(streamAffectedMinions(view, estate, within))).flat(),
-        );
+  // Only a pillar that has a reference can have a broken one.
+  let names = new Set(graph.targets.keys());
+  if (findAffectedCollections(estate, within) !== 'all') {
+    const members = (await Array.fromAsync(streamAffectedMinions(view, estate, within))).flat();
+    const wanted = names.size <= KEYS_PER_QUERY ? [...names] : undefined;
+    names = names.intersection(await readNames(view, estate, members, wanted));
+  }
   return await compareAll(view, { ...estate, names: [...names] }, [graph], {
     ...options,
     againstEmpty: true,

@@ -28,6 +28,8 @@ export type ReferenceGraph = {
   envValues: Edges;
   /** The number of `per: minion` recipes that each pillar has, or last had, keyed by scope and name. */
   recipes: Map<string, number>;
+  /** The scopes that have, or once had, a recipe of any kind. */
+  recipeScopes: Set<string>;
   /** The CAs that a recipe names, or once named. */
   authorities: Set<string>;
 };
@@ -42,6 +44,7 @@ export function createReferenceGraph(): ReferenceGraph {
     lookupValues: new Set(),
     envValues: new Map(),
     recipes: new Map(),
+    recipeScopes: new Set(),
     authorities: new Set(),
   };
 }
@@ -72,7 +75,7 @@ export function findReferenceTargets({ value }: Pick<Pillar, 'value'>): string[]
  * error is reported.
  */
 export function addPillarToGraph(graph: ReferenceGraph, pillar: Pillar): void {
-  const { targets, referrers, lookupValues, envValues, recipes, authorities } = graph;
+  const { targets, referrers, lookupValues, envValues, recipes, recipeScopes, authorities } = graph;
   if (getLookupName(pillar.name) !== undefined) lookupValues.add(pillar.name);
   const sharedName = toSharedName(pillar.name);
   if (sharedName !== pillar.name) envValues.getOrInsert(sharedName, new Set()).add(pillar.name);
@@ -81,7 +84,9 @@ export function addPillarToGraph(graph: ReferenceGraph, pillar: Pillar): void {
   const count = outline?.generated === false ? [...outline.refersTo].filter(isGeneratedPillarName).length : 0;
   if (count > 0) recipes.set(`${pillar.pillarenv}\n${pillar.name}`, count);
   for (const { tag, marker } of listMarkers(outline?.value ?? null)) {
-    const recipe = tag === '!generate' ? getMarkerContent(marker) : null;
+    if (tag !== '!generate') continue;
+    recipeScopes.add(pillar.pillarenv);
+    const recipe = getMarkerContent(marker);
     if (isMapping(recipe) && typeof recipe.ca === 'string') authorities.add(recipe.ca);
   }
   for (const target of referencedNames ?? [pillar.name]) {

@@ -6,6 +6,7 @@ import {
   listMarkerReferences,
   listMarkers,
 } from '@colonnade/value/outline';
+import type { ReferenceCache } from './reference-cache.ts';
 import { findReferenceTargets } from './reference-graph.ts';
 
 const OUTLINES_PER_PAGE = 100;
@@ -14,11 +15,13 @@ const MAX_LISTED_REFERENCES = 100;
 /** Returns one page of the pillars that refer to a name, ordered by pid. */
 export async function listReferrers(
   store: Pick<EstateStore, 'listOutlines'>,
+  references: ReferenceCache,
   name: string,
   page: { after: string | undefined; limit: number },
   isVisible: (pillar: PillarRecord) => boolean,
 ): Promise<{ rows: Referrer[]; next: string | undefined }> {
   const rows: Referrer[] = [];
+  if (!(await references()).referrers.has(name)) return { rows, next: undefined };
   let { after } = page;
   do {
     const outlines = await store.listOutlines({ after, limit: OUTLINES_PER_PAGE });

@@ -1,4 +1,10 @@
-import { collectionEnv, type Effects, MERGE_OPTIONS_PILLAR, minionEnv } from '@colonnade/contracts';
+import {
+  collectionEnv,
+  type Effects,
+  LOOKUP_COLLECTION_SUFFIX,
+  MERGE_OPTIONS_PILLAR,
+  minionEnv,
+} from '@colonnade/contracts';
 import {
   type ChangeKey,
   type Clock,
@@ -16,14 +22,14 @@ import { findBrokenReferences } from '../effects/effects.ts';
 import { collectSharedScopes, readEstateDiff } from '../effects/estate-diff.ts';
 import { batchKeys } from '../effects/key-batches.ts';
 import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
-import type { ReferenceGraph } from '../effects/reference-graph.ts';
+import { type ReferenceGraph, toSharedName } from '../effects/reference-graph.ts';
 import type { CollectionsAndEnvs } from '../effects/simulate-mutations.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 
 type ReferenceSnapshot = {
   clock: Clock;
   fleet: CollectionsAndEnvs;
-  /** The pillars of `base` and the masters' environments, which can reach every minion. */
+  /** The pillars of `base` and of the masters' environments and lookup secrets, which can reach every minion. */
   roots: ReadonlyMap<string, readonly Version[]>;
   /** The scopes of the minions with a broken reference. */
   broken: readonly string[];
@@ -49,12 +55,19 @@ export function createBrokenReferenceCheck(
     const estate = await readEstateDiff(view, []);
     const [fleet] = estate.fleets;
     const isPartial = previous !== undefined && keys !== undefined;
-    const roots = await readRoots(view, collectSharedScopes(estate.fleets, []));
+    const changedScopes = new Set((keys ?? []).flatMap(toChangedScopes));
+    // Lookup secrets can number thousands, so they are read again only after a change.
+    const secretScopes = listSecretScopes(fleet);
+    const keptRoots = [...(isPartial ? previous.roots : [])].filter(
+      ([scope]) => secretScopes.has(scope) && !changedScopes.has(scope),
+    );
+    const unread = collectSharedScopes(estate.fleets, []).union(secretScopes).difference(new Map(keptRoots));
+    const roots = new Map([...keptRoots, ...(await readRoots(view, unread))]);
     const graph = await references();
-    // Compare all roots, because the view may include a write that is newer than the keys.
+    // Compare every root that was read, because the view may include a write that is newer than the keys.
     const scopes = [
-      ...(keys ?? []).flatMap(toChangedScopes).filter((scope) => !roots.has(scope)),
-      ...[...roots.keys()].filter((scope) =>
+      ...[...changedScopes].filter((scope) => !roots.has(scope) || !previous?.roots.has(scope)),
+      ...[...unread].filter((scope) =>
         canBreakReferences(graph, previous?.roots.get(scope) ?? [], roots.get(scope) ?? []),
       ),
       ...(isPartial ? await findRearrangedScopes(view, previous.fleet, fleet) : []),
@@ -73,6 +86,13 @@ export function createBrokenReferenceCheck(
   });
 }
 
+function listSecretScopes({ envs, collections }: CollectionsAndEnvs): Set<string> {
+  const found = [...envs.keys()].flatMap(
+    (master) => collections.get(master + LOOKUP_COLLECTION_SUFFIX) ?? [],
+  );
+  return new Set(found.map(({ id, owner }) => collectionEnv(id, owner)));
+}
+
 async function readRoots(view: EstateView, scopes: Iterable<string>): Promise<ReferenceSnapshot['roots']> {
   const roots = new Map(Array.from(scopes, (scope): [string, Version[]] => [scope, []]));
   for await (const pillarenv of batchKeys(scopes))
@@ -86,9 +106,11 @@ function canBreakReferences(
   { targets, referrers }: ReferenceGraph,
   ...sides: BeforeAfter<readonly Version[]>
 ): boolean {
+  const takesPart = (name: string) =>
+    name === MERGE_OPTIONS_PILLAR || targets.has(name) || referrers.has(name);
   const [before, after] = mapBeforeAfter(sides, (versions) =>
     versions
-      .filter(({ name }) => name === MERGE_OPTIONS_PILLAR || targets.has(name) || referrers.has(name))
+      .filter(({ name }) => takesPart(name) || takesPart(toSharedName(name)))
       .map(({ pid, tick }) => `${pid}@${tick}`)
       .sort()
       .join(),

@@ -10,7 +10,8 @@ import {
 } from '@colonnade/contracts';
 import type { Clock, MinionRecord, PillarRecord } from '@colonnade/estate-store';
 import { AUTO_ENV, type CollectionTree, resolveMergeStrategy, resolveScopes } from '@colonnade/merge';
-import { isMapping, orderedEntries, toOrderedObject } from '@colonnade/value';
+import { isMapping, orderedEntries, toOrderedObject, type Value } from '@colonnade/value';
+import { batchKeys } from '../effects/key-batches.ts';
 import { indexCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
@@ -85,13 +86,9 @@ export async function measurePillarImpact(
 ) {
   const requestedEnv = pillar.tgtType === 'root' ? `${AUTO_ENV},${pillar.pillarenv}` : AUTO_ENV;
   const listScopes = createScopeFinder(requestedEnv, indexCollections(await store.listCollections()).tree);
-  const competingScopes = await readByScope(store, pillar.name, () => true);
   // A later scope's shared value overrides an environment's, which only the masters that list the environment serve.
   const lookup = parseLookupPillarName(pillar.name);
   const sharedName = lookup === undefined ? pillar.name : toLookupPillarName({ name: lookup.name });
-  if (lookup?.env !== undefined)
-    for (const scope of (await readByScope(store, sharedName, () => true)).keys())
-      competingScopes.set(scope, true);
   const masters = lookup?.env === undefined ? [] : await store.listMasters();
   const unserved = new Set(
     masters.filter(({ envs }) => !envs.includes(lookup?.env ?? '')).map(({ id }) => id),
@@ -102,20 +99,19 @@ export async function measurePillarImpact(
   };
   // A team mustn't learn which lookup secrets an unreadable scope has.
   const hidesRivals = access !== undefined && lookup !== undefined;
+  const { competingScopes, options, load } = createRivalReader(store, pillar.name, sharedName);
   const mayCompete = (scope: string) => competingScopes.has(scope) || (hidesRivals && isUnreadable(scope));
-  // Keep only the entries that matter, because every minion may have options of its own.
-  const options = await readByScope(store, MERGE_OPTIONS_PILLAR, ({ value }) =>
-    toOrderedObject(
-      isMapping(value)
-        ? orderedEntries(value).filter(([key]) => key === sharedName || key === DEFAULT_MERGE_KEY)
-        : [],
-    ),
-  );
+  const readRecipients = await createPillarRecipientReader(store, pillar);
+  const readPage: typeof readRecipients = async (page) => {
+    const recipients = await readRecipients(page);
+    await load(recipients.rows.flatMap(({ minion }) => listScopes(minion)));
+    return recipients;
+  };
   const overrides: { master: string; minion_id: string; pillarenv: string }[] = [];
   const impact = { reached: 0, overridden: 0, overrides };
   let withheld = 0;
   let merged = 0;
-  await forEachRow(await createPillarRecipientReader(store, pillar), ({ minion }) => {
+  await forEachRow(readPage, ({ minion }) => {
     if (unserved.has(minion.master)) return;
     impact.reached += 1;
     if (access?.canSee(minion) === false) {
@@ -149,14 +145,29 @@ export async function measurePillarImpact(
   };
 }
 
-/** Maps each scope that has a pillar with this name to the result of `pick`. */
-async function readByScope<T>(store: Estate['store'], name: string, pick: (pillar: PillarRecord) => T) {
-  const byScope = new Map<string, T>();
-  await forEachRow(
-    (page) => store.listPillars({ tgtTypes: ['root', 'collection', 'minion'], name }, page),
-    (pillar) => byScope.set(pillar.pillarenv, pick(pillar)),
-  );
-  return byScope;
+/** Collects, among the scopes that are passed to `load`, those that have either name, and their merge options. */
+function createRivalReader(store: Estate['store'], name: string, sharedName: string) {
+  const competingScopes = new Set<string>();
+  const options = new Map<string, Value>();
+  const loaded = new Set<string>();
+  const names = [name, sharedName, MERGE_OPTIONS_PILLAR];
+  // Keep only the entries that matter, because every minion may have options of its own.
+  const pickOptions = (value: Value) =>
+    toOrderedObject(
+      isMapping(value)
+        ? orderedEntries(value).filter(([key]) => key === sharedName || key === DEFAULT_MERGE_KEY)
+        : [],
+    );
+  async function load(scopes: readonly string[]): Promise<void> {
+    for await (const pillarenv of batchKeys(new Set(scopes).difference(loaded))) {
+      for (const scope of pillarenv) loaded.add(scope);
+      for (const pillar of await store.pickPillars({ pillarenv, name: names })) {
+        if (pillar.name === MERGE_OPTIONS_PILLAR) options.set(pillar.pillarenv, pickOptions(pillar.value));
+        else competingScopes.add(pillar.pillarenv);
+      }
+    }
+  }
+  return { competingScopes, options, load };
 }
 
 /**

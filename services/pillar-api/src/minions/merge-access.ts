@@ -10,7 +10,7 @@ import {
   rootTarget,
   type TargetPlace,
 } from '@colonnade/contracts';
-import type { BatchLookups, EstateStore, MinionRecord } from '@colonnade/estate-store';
+import type { EstateStore, MinionRecord } from '@colonnade/estate-store';
 import type { CollectionTree } from '@colonnade/merge';
 import { indexCollections } from '../estate/collection-index.ts';
 import { isLookupCollection } from './lookup-collections.ts';
@@ -40,7 +40,7 @@ export function isTeamViewer({ estateWide, teams }: Rights): boolean {
  * @param tree the current tree by default
  */
 export async function createMergeAccess(
-  store: Pick<EstateStore, 'listCollections'> & Pick<BatchLookups, 'pickPillars'>,
+  store: Pick<EstateStore, 'listCollections'> & Parameters<typeof isLookupCollection>[0],
   rights: Rights,
   tree?: CollectionTree,
 ): Promise<MergeAccess> {

@@ -19,7 +19,13 @@ import { toVersionView } from './versions.ts';
 /**
  * Routes that summarize the estate and the installation: the audit log, health, counts and a minion's recent changes.
  */
-export function overviewRoutes({ estate, bus, examine, installation }: RouteDeps): readonly Route[] {
+export function overviewRoutes({
+  estate,
+  bus,
+  examine,
+  installation,
+  references,
+}: RouteDeps): readonly Route[] {
   const countMinions = createMinionCounter(estate);
   return [
     implement(
@@ -57,7 +63,7 @@ export function overviewRoutes({ estate, bus, examine, installation }: RouteDeps
       const pillar = await createPillarHandlers(estate).find({ ...input, principal });
       const page = { after: undefined, limit: LIMITS.pageRows };
       const isVisible = await createPermissionFilter(principal, input.permission);
-      const { rows } = await listReferrers(estate.store, pillar.name, page, isVisible);
+      const { rows } = await listReferrers(estate.store, references, pillar.name, page, isVisible);
       const access = isTeamViewer(principal.access)
         ? await createMergeAccess(estate.store, principal.access)
         : undefined;

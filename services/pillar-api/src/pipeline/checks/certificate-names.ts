@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
-import { readEstateDiff } from '../../effects/estate-diff.ts';
-import { hasOutlines } from '../../effects/reference-cache.ts';
+import { readRecordDiff } from '../../effects/estate-diff.ts';
+import { hasOutlines, type ReferenceCache } from '../../effects/reference-cache.ts';
 import type { Estate } from '../../estate/estate.ts';
 import { filterChangesByKind } from '../../estate/pipeline-types.ts';
 import {
@@ -21,14 +21,14 @@ export const protectedCertificateNameCheck: ChangeCheck = {
   name: 'certificateNames',
   finds: "a certificate with a protected minion's name",
   reads: 'minions',
-  async run({ store }, { mutations, records, viewer }) {
+  async run({ store, references }, { mutations, records, viewer }) {
     const writesRecipe = filterChangesByKind(records, 'pillar').some(
       ({ after }) => listCertificateRecipes(after).length > 0,
     );
     if (!writesRecipe && !(canChangeMinionScopes(records) && (await hasOutlines(store)))) return [];
     const protections = await store.listProtections();
     if (protections.length === 0) return [];
-    const { claims, ...fleet } = await findClaims(store, mutations);
+    const { claims, ...fleet } = await findClaims(store, references, mutations);
     const [conflict] = (
       await findCertificateNameConflicts(store, { protections, ...fleet }, claims)
     ).values();
@@ -42,11 +42,21 @@ export const protectedCertificateNameCheck: ChangeCheck = {
   },
 };
 
-async function findClaims(store: Estate['store'], mutations: readonly Mutation[]) {
+async function findClaims(
+  store: Estate['store'],
+  references: ReferenceCache,
+  mutations: readonly Mutation[],
+) {
   await using view = await store.openView();
-  const change = await readEstateDiff(view, mutations);
+  const change = await readRecordDiff(view, mutations);
+  const { recipeScopes } = await references();
   const claims: PendingMinionCertificate[] = [];
-  for await (const { minion, gained } of findMinionsGainingRecipes(view, change, listCertificateRecipes))
+  for await (const { minion, gained } of findMinionsGainingRecipes(
+    view,
+    change,
+    recipeScopes,
+    listCertificateRecipes,
+  ))
     for (const source of gained) claims.push({ minion, source });
   return { claims, collections: change.fleets[1], changed: change.minions[1] };
 }

@@ -21,9 +21,9 @@ import {
 import { mapBeforeAfter } from '../../effects/before-after.ts';
 import {
   collectSharedScopes,
-  type EstateDiff,
   listBranchScopes,
-  readEstateDiff,
+  type RecordDiff,
+  readRecordDiff,
 } from '../../effects/estate-diff.ts';
 import { batchKeys } from '../../effects/key-batches.ts';
 import { hasOutlines } from '../../effects/reference-cache.ts';
@@ -39,6 +39,8 @@ import { formatMinionKey } from '../../minions/reach.ts';
 import { resolveRecipeForScope } from '../../secrets/outlines/generated-state.ts';
 import { canChangeMinionScopes } from '../records.ts';
 import { type ChangeCheck, type ChangeCheckDeps, type CheckSubject, getVisiblePillarNames } from './check.ts';
+
+type RecipeScopes = Pick<ReadonlySet<string>, 'has'>;
 
 const LIST_BUDGET_MS = 5000;
 
@@ -107,9 +109,9 @@ async function* findGainsAbove(
   if (maxRecipes <= threshold) return;
   const hidesMinions = getVisiblePillarNames(subject) !== undefined;
   await using view = await store.openView();
-  const change = await readEstateDiff(view, mutations);
+  const change = await readRecordDiff(view, mutations);
   const access = subject.viewer && (await createMergeAccess(view, subject.viewer, change.fleets[1].tree));
-  for await (const gain of findMinionsGainingRecipes(view, change)) {
+  for await (const gain of findMinionsGainingRecipes(view, change, (await references()).recipeScopes)) {
     const isNamed = access?.canSee(gain.minion) ?? !hidesMinions;
     yield {
       ...gain,
@@ -119,10 +121,14 @@ async function* findGainsAbove(
   }
 }
 
-/** Yields the minions that gain recipes. `count` is the new total, or 0 if the total does not grow. */
+/**
+ * Yields the minions that gain recipes. `count` is the new total, or 0 if the total does not grow.
+ * @param recipeScopes the stored scopes that are worth reading, from a graph that is no older than the view
+ */
 export async function* findMinionsGainingRecipes(
   view: EstateView,
-  change: EstateDiff,
+  change: RecordDiff,
+  recipeScopes: RecipeScopes,
   listSources = listPerMinionRecipes,
 ) {
   const { removed, added } = change.pillars;
@@ -136,7 +142,7 @@ export async function* findMinionsGainingRecipes(
   const minionScopes = [...change.minions[1].keys()]
     .map(splitMinionKey)
     .map(({ master, id }) => minionEnv(id, master));
-  const { byScope, keys, load } = createRecipeReader(view, change, listSources);
+  const { byScope, keys, load } = createRecipeReader(view, change, recipeScopes, listSources);
   const reach = findAffectedCollections(change, changedScopes);
   // A moved minion may keep as many recipes as it had under its former name.
   const movedMinion = [...change.minions[0]].find(([key]) => change.minions[1].get(key) === undefined)?.[1];
@@ -187,7 +193,8 @@ export async function* findMinionsGainingRecipes(
 /** Collects the recipes of the scopes that are passed to `load`, before and after the change. */
 function createRecipeReader(
   view: EstateView,
-  { pillars }: EstateDiff,
+  { pillars }: RecordDiff,
+  recipeScopes: RecipeScopes,
   listSources: typeof listPerMinionRecipes,
 ) {
   const byScope = [new Map<string, RecipeSource[]>(), new Map<string, RecipeSource[]>()] as const;
@@ -206,7 +213,10 @@ function createRecipeReader(
   };
   async function load(scopes: Iterable<string>): Promise<void> {
     for await (const pillarenv of batchKeys(new Set(scopes).difference(loaded))) {
-      const stored = await view.pickPillars({ pillarenv, hasOutline: true });
+      // `MASTER.secrets` can hold thousands of outlines, and rarely a recipe.
+      const withRecipes = pillarenv.filter((scope) => recipeScopes.has(scope));
+      const stored =
+        withRecipes.length === 0 ? [] : await view.pickPillars({ pillarenv: withRecipes, hasOutline: true });
       const added = pillarenv.flatMap((scope) => addedByScope.get(scope) ?? []);
       indexRecipes(0, stored);
       indexRecipes(1, [...stored.filter(({ pid }) => !removedPids.has(pid)), ...added]);

@@ -16,7 +16,7 @@ import { createMergeAccess, createUnreadableMergeError } from '../../minions/mer
 import { includeDescendants } from '../../minions/reach.ts';
 import { describeHowToListForeignMembers } from './foreign-members.ts';
 
-export type SchemaAccessStore = Pick<EstateStore, 'listCollections' | 'listMinions' | 'pickPillars'>;
+export type SchemaAccessStore = Pick<EstateStore, 'listCollections' | 'listMinions' | 'snapshot'>;
 
 export function getSchemaPlace({ collectionId, name }: SchemaTarget): TargetPlace {
   return collectionId === undefined
