@@ -152,7 +152,7 @@ describe('moving a pillar tree', () => {
       [['--salt-tree', tree], /--master/u],
       [['--salt-tree', tree, '--master', MASTER, '--secret', '*passwrd*'], /no pillar name matches/u],
       [['--salt-tree', tree, '--master', MASTER, '--collection', 'web*'], /TARGET=ID/u],
-      [['--salt-tree', path.join(tree, 'none'), '--master', MASTER], /cannot be read: ENOENT/u],
+      [['--salt-tree', path.join(tree, 'none'), '--master', MASTER], /cannot be read: no such file/u],
       [['--salt-tree', tree, '--minion-yaml', tree, '--master', MASTER], /specify exactly one of/u],
       [['--minion-yaml', path.join(tree, 'a.sls')], /--master/u],
       [['estate.yaml', '--secret', 'x'], /are for --salt-tree/u],

@@ -92,6 +92,29 @@ export class NotFoundWithHint extends ColonnadeError {
   }
 }
 
+const FILE_FAULTS: Readonly<Record<string, string>> = {
+  EEXIST: 'it already exists, and will not be overwritten; choose another name, or delete it',
+  EISDIR: 'it is a folder; name a file',
+  ENOTDIR: 'part of the path is a file, not a folder; choose another path',
+  ENOENT: 'no such file or folder; check the path',
+  EACCES: 'permission denied; check the owner and mode of the path, or choose another',
+  EROFS: 'the file system is read-only; choose another path',
+  ENOSPC: 'the disk is full; free some space, or choose another path',
+};
+
+function describeFileFault({ code, message, syscall }: NodeJS.ErrnoException): string {
+  if (code === 'EEXIST' && syscall === 'mkdir') return 'it is a file, not a folder; choose another path';
+  return FILE_FAULTS[code ?? ''] ?? message;
+}
+
+/** Converts a common error of the file system that no command has handled. Any other error stays as it is. */
+export function explainFileError(error: unknown): unknown {
+  if (!(error instanceof Error)) return error;
+  const { code = '', path, syscall }: NodeJS.ErrnoException = error;
+  if (path === undefined || !(code in FILE_FAULTS) || syscall?.startsWith('spawn')) return error;
+  return usageErrorWithoutHelp(`${path} cannot be used: ${describeFileFault(error)}`);
+}
+
 /**
  * Returns a `catch` handler for operations on a user-supplied file. The handler throws ColonnadeError `misconfigured`.
  */
@@ -99,9 +122,7 @@ export function createFileErrorHandler(
   file: string,
   problem = 'cannot be read',
 ): (error: NodeJS.ErrnoException) => never {
-  return ({ code, message }) => {
-    throw usageErrorWithoutHelp(
-      `${file} ${problem}: ${code === 'EISDIR' ? 'it is a folder' : (code ?? message)}`,
-    );
+  return (error) => {
+    throw usageErrorWithoutHelp(`${file} ${problem}: ${describeFileFault(error)}`);
   };
 }

@@ -30,7 +30,7 @@ for (const name of ['file', 'file.part']) {
     await writeFile(path.join(dir.path, name), 'theirs');
     await assert.rejects(
       writeNewFile(path.join(dir.path, 'file'), streamChunks('a')),
-      /file cannot be created: EEXIST/u,
+      new RegExp(`/${name} cannot be created: it already exists.*; choose another name, or delete it$`, 'u'),
     );
     assert.deepEqual(await readdir(dir.path), [name]);
     assert.equal(await readFile(path.join(dir.path, name), 'utf8'), 'theirs');

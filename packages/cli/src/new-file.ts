@@ -14,7 +14,7 @@ export async function writeNewFile(file: string, content: AsyncIterable<Uint8Arr
   // Reserve both names first, because `replaceFile` would overwrite existing files.
   const reserve = (name: string): Promise<void> =>
     writeFile(name, '', { flag: 'wx', mode: PRIVATE_MODE }).catch(
-      createFileErrorHandler(file, 'cannot be created'),
+      createFileErrorHandler(name, 'cannot be created'),
     );
   await reserve(file);
   try {

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { createBridgeKey, derivePublicBridgeKey } from '@colonnade/contracts';
 import { keepFileOutOfGit } from '@colonnade/service-kit/git-ignore';
 import { defineCommand } from '../command.ts';
-import { usageError } from '../errors.ts';
+import { createFileErrorHandler } from '../errors.ts';
 import { readPrivateFile } from './profiles.ts';
 
 export const bridgeKeyCommand = defineCommand({
@@ -16,9 +16,9 @@ export const bridgeKeyCommand = defineCommand({
     const existingKey = readPrivateFile(file, 'the bridge key');
     const privateKey = existingKey?.trim() ?? createBridgeKey();
     if (existingKey === undefined) {
-      await writeFile(file, `${privateKey}\n`, { mode: 0o600, flag: 'wx' }).catch((error: Error) => {
-        throw usageError(`${file} cannot be written: ${error.message}`);
-      });
+      await writeFile(file, `${privateKey}\n`, { mode: 0o600, flag: 'wx' }).catch(
+        createFileErrorHandler(file, 'cannot be created'),
+      );
       keepFileOutOfGit(file);
       out.note(`the new private key is in ${file}`);
     }

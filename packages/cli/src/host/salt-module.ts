@@ -3,7 +3,7 @@ import path from 'node:path';
 import { PACKAGE_ROOT, requireFullPackage } from '@colonnade/service-kit/programs';
 import { runProgramOrThrowSync } from '@colonnade/service-kit/subprocess';
 import { defineCommand } from '../command.ts';
-import { usageError } from '../errors.ts';
+import { createFileErrorHandler, usageError } from '../errors.ts';
 import { getAllFields, showResult } from '../terminal/results.ts';
 
 export const BUNDLED_MODULE_DIR = path.join(PACKAGE_ROOT, 'infra', 'salt', 'colonnade_salt');
@@ -22,7 +22,7 @@ export const saltModuleCommand = defineCommand({
     try {
       replaceFolder(folder);
     } catch (error) {
-      throw usageError(`${args.dir} cannot be written: ${(error as Error).message}`);
+      createFileErrorHandler(args.dir, 'cannot be written')(error as NodeJS.ErrnoException);
     }
     await showResult(session, { folder }, getAllFields);
     session.out.note(

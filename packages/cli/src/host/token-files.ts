@@ -1,9 +1,8 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { ColonnadeError } from '@colonnade/contracts';
 import { keepFileOutOfGit } from '@colonnade/service-kit/git-ignore';
 import type { ValueObject } from '@colonnade/value';
-import { usageErrorWithoutHelp } from '../errors.ts';
+import { createFileErrorHandler, usageErrorWithoutHelp } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import { formatValue, getAllFields, showResult } from '../terminal/results.ts';
@@ -32,10 +31,10 @@ export async function assertCanCreateFiles(dir: string, names: readonly string[]
       await rm(file);
     }
   } catch (error) {
-    const { code, message, syscall, path: file } = error as NodeJS.ErrnoException;
+    const { code, syscall, path: file } = error as NodeJS.ErrnoException;
     if (code === 'EEXIST' && syscall === 'open')
       throw usageErrorWithoutHelp(`${file} exists and will not be overwritten; choose another folder`);
-    throw new ColonnadeError('misconfigured', `new files cannot be created in ${dir}: ${code ?? message}`);
+    createFileErrorHandler(dir, 'cannot take new files')(error as NodeJS.ErrnoException);
   }
 }
 
