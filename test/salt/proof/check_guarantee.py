@@ -32,7 +32,8 @@ FORCE = {"force": "true"}
 KINDS = ("new", "changed")
 PART = re.compile(r"f\d\d")
 # A stop for the top file stays, because it leaves nothing to compare.
-STOP = re.compile(r"the export stopped this pillar: (?!top\.sls)(\S+)( fails in Salt)?")
+STOP = re.compile(r"the export stopped this pillar: (?!top\.sls)(\S+)( fails in Salt| has secrets)?")
+STOP_SUFFIXES = {None: "", " fails in Salt": "/fails", " has secrets": "/target"}
 SHARED = re.compile(r"\b(app|listed|motd|login|own):")
 
 
@@ -84,7 +85,7 @@ class Master:
             label = stop[1].removesuffix(".sls").removesuffix("/init").replace("/", ".")
             lift = {
                 **target,
-                "name": f"colonnade_stop/{label}{'/fails' * bool(stop[2])}",
+                "name": f"colonnade_stop/{label}{STOP_SUFFIXES[stop[2]]}",
                 "value": True,
                 "hidden": True,
             }
@@ -180,7 +181,9 @@ def main(settings: dict) -> None:
             make_valid(master, tree, generator)
             report = process.submit(exporter.export, str(master.folder / "master"), settings["token_file"]).result()
             if not report["summary"].startswith("Imported. All"):
-                announce(number, [describe(tree, {}, [report["summary"], *report["problems"]])])
+                # The export rightly refuses frozen secrets whose target no rule can watch.
+                problems = [one for one in report["problems"] if "has secrets, which a host would keep" not in one]
+                announce(number, [describe(tree, {}, [report["summary"], *problems])] if problems else [])
                 continue
             listed = {entry["file"] for entry in report["not_proved"]}
             assert listed <= tree.files().keys(), listed

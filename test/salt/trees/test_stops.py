@@ -34,6 +34,9 @@ VPN = {
     "wg.sls": "{% import_text 'keys/' ~ grains.id ~ '.txt' as k %}wg: {port: 51820, private_key: {{ k }} }",
     "keys/vpn1.txt": "Key1kQp0Lm3nVb7T",
 }
+# The export can't prove a file that uses ``opts``.
+FROZEN = "size: {{ opts.id | length }}\n"
+SECRET = FROZEN + "db: {password: Pr81kQp0Lm3nVb7T}"
 
 
 def master_of(files, minions, **config):
@@ -185,6 +188,49 @@ class Stops(unittest.TestCase):
         self.assert_stopped("app.sls", master.pillar_of, "webc")
         for minion in ("weba", "webb"):
             self.assert_as_salt(master.change, minion, PROD)
+
+    def check_leaving(self, **config):
+        files = {"top.sls": "base: {'G@stage:prod': [db], 'G@os:Debian': [plain]}", "db.sls": SECRET}
+        files["plain.sls"] = FROZEN + "motd: hello"
+        master = master_of(files, {"web1": PROD, "web2": PROD}, **config)
+        self.moved(master)
+        like(master, "web3", "web1")
+        for minion in ("web2", "web3"):
+            self.assert_as_salt(master.change, minion, PROD)
+            self.assert_stopped("db.sls has secrets.* grain stage", master.change, minion, DEV)
+        self.assertEqual(named_in_health(master), {"web2", "web3"})
+        self.assert_as_salt(master.change, "web3", PROD)
+        self.assertIn("motd", master.change("web1", {**PROD, "os": "Rocky"}))
+        like(master, master.opts["id"], "web1")
+        self.assertIn("db", master.pillar_of(master.opts["id"]))
+        master.accept({"web2": DEV})
+        self.moved(master)
+        self.assertEqual(master.pillar_of("web2"), master.from_files("web2", DEV))
+
+    def test_a_host_that_leaves_the_target_of_a_frozen_file_loses_its_secrets(self):
+        self.check_leaving()
+
+    def test_it_loses_them_without_deep_merge_and_under_a_frozen_top_file(self):
+        self.check_leaving(pillar_source_merging_strategy="overwrite")
+        self.check_leaving(pillar_source_merging_strategy="aggregate")
+
+    def test_frozen_secrets_are_refused_if_no_rule_can_watch_their_target(self):
+        files = {"db.sls": SECRET, "port.sls": "db: {port: 1}"}
+        master = master_of(files, {"web1": {**PROD, "ipv4": ["192.0.2.1"], "rack": "a"}})
+        unwatched = "^db.sls has secrets.*keep=db$"
+        for top, problem in {
+            "base: {'S@192.0.2.0/24': [db]}": unwatched,
+            "base: {'*': [port, {% if grains.rack[0] == 'a' %}db{% endif %}]}": unwatched,
+            "base: {'G@rack:a': [db]}": "add rack to the option inventory_grains",
+        }.items():
+            with self.subTest(top):
+                master.write({"top.sls": top})
+                self.assertRegex("\n".join(master.export().get("problems", ())), problem)
+        self.assertEqual(master.collections(), [])
+        master.write({"top.sls": r"base: {'E@web\d+$': [db], 'S@192.0.2.0/24': [port]}"})
+        self.assertNotIn("problems", master.export(apply=False))
+        master.write({"top.sls": "base: {'S@192.0.2.0/24': [db]}"})
+        self.moved(master, keep="db")
 
     def test_a_target_without_a_rule_stops_every_new_host(self):
         files = {"top.sls": "base: {'*': [a], 'S@192.0.2.0/24': [b]}", "a.sls": "a: 1", "b.sls": "b: 1"}

@@ -27,6 +27,7 @@ from .doubts import doubt_includes, doubt_merges
 from .earlier import Earlier
 from .estate import Estate
 from .facts import grains_used
+from .frozen_secrets import find_secret_targets
 from .layers import add_proof, doubt_long_stops, find_layers, follow_top, task_of
 from .live_pillars import check_live_top, describe_kept, find_live_pillars, mark_live_files
 from .lookups import check_lookups
@@ -143,9 +144,12 @@ def export_estate(opts, token_file, **arguments):
     secrecy = _secrecy_of(estate, choices, layers, earlier.sealed, remembered)
     plan, pillars, doubts = _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices)
     stops = Stops(plan, estate, earlier.names, choices.partial)
+    unwatched = []
     if earlier.names.has_stops:
         require_own_secrets(stops, layers, plan, pillars.values(), earlier.names)
         stops.add(layers, top_proof, choices.keep)
+        targets, unwatched = find_secret_targets(layers, top_proof, pillars.values(), estate, _nodegroups_of(opts))
+        stops.require_targets(targets, opts["id"])
         if "inventory_token_file" not in options:
             stops.require_inventory(opts["id"])
         stops.require_room()
@@ -206,6 +210,7 @@ def export_estate(opts, token_file, **arguments):
     if missing := sorted(grains - set(sent_grains(options))):
         problems.append(f"rules need more grains: add {', '.join(missing)} to the option inventory_grains")
     problems.extend(earlier.problems(plan))
+    problems.extend(unwatched if is_stopping else ())
     # A misspelled glob would leave secrets readable.
     problems += [f"secrets= matches no field: {glob}" for glob in secrecy.unused() if ":" in glob]
     unmatched = [glob for glob in choices.secret_files if glob not in estate.matched_globs]
@@ -279,9 +284,7 @@ def _prove(opts, sources, estate, choices, sent):
         top_proof["doubt"] = 1, reason
     elif "doubt" in top_proof:
         follow_top(top_proof, estate, choices.partial)
-    groups = opts.get("nodegroups") or {}
-    nodegroups = {name: _words_of(salt.utils.minions.nodegroup_comp(name, groups)) for name in groups}
-    layers = find_layers(estate, top_proof, nodegroups, sent)
+    layers = find_layers(estate, top_proof, _nodegroups_of(opts), sent)
     proofs = _run_proofs(estate, opts, [task_of(estate, layer) for layer in layers], *how)
     if estate.errors:
         return [], None
@@ -298,6 +301,11 @@ def _run_proofs(estate: Estate, *arguments: object) -> list[dict]:
     if not estate.samples:
         doubt_new_idioms(proofs)
     return proofs
+
+
+def _nodegroups_of(opts: dict) -> dict[str, list[str]]:
+    groups = opts.get("nodegroups") or {}
+    return {name: _words_of(salt.utils.minions.nodegroup_comp(name, groups)) for name in groups}
 
 
 def _words_of(group):

@@ -74,6 +74,25 @@ class Stops:
                 self._stop_failures(layer.name, layer.label, layer.target, layer.proof["failures"], lifting)
         self._spare_crowded()
 
+    def require_targets(self, targets: dict[Layer, dict[str, Any]], runner_id: str) -> None:
+        """Stop the members of these frozen files, and lift the stop by the rule of each file's target."""
+        master, lifting = self._plan.master, dict[str, Collection]()
+        # A runner has no inventory, so no rule on grains would ever match it.
+        is_runner = rules.one_of("minion_id", [runner_id])
+        for layer, target in targets.items():
+            name, grains = f"{stop_name(layer.label)}/target", _grains(rules.grains_in(target))
+            why = f"{layer.name} has secrets, and this minion is outside its target, which tests {grains}"
+            step = "Correct or send its grains, or export again and delete what is then only in Colonnade"
+            self.base_of(layer).stops[name] = stop_of(f"{why}. {step}")
+            for label, condition in ((layer.label, target), ("orchestrations", is_runner)):
+                rule = rules.rule_to_store(rules.for_master(master, condition), None)
+                if (key := repr(rule)) not in lifting:
+                    wanted = f"{master}.stop.target.{slug(label, '.', 48)}"
+                    lifting[key] = self._plan.add(wanted, f"Target of {label}", self._estate.selected(rule), rule)
+                lifting[key].stops[name] = LIFT
+            self._lifted_early.append(name)
+            self.lines.append(f"{layer.name}: a host that leaves its target")
+
     def require_inventory(self, runner_id: str) -> None:
         """No rule on grains matches a minion without an inventory, not even a stop's. A runner never has one."""
         ruled = (one.rule for one in self._plan.collections.values() if one.rule)
