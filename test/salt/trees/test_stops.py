@@ -250,7 +250,7 @@ class Stops(unittest.TestCase):
         with self.assertRaises(ColonnadeError) as caught:
             master.add("web2", {"roles": roles}, frozen)
         self.assertIn("rules put this minion in more than 64 collections", caught.exception.detail)
-        self.assert_as_salt(master.add, "web3", {"roles": roles[:50]})
+        self.assert_as_salt(master.add, "web3", {"roles": [role for role in roles if f"sls.{role}" not in frozen]})
 
     def test_a_host_is_stopped_until_its_grains_arrive(self):
         files = {"top.sls": "base: {'*': [a], 'G@stage:prod': [b]}", "a.sls": "open: true", "b.sls": "open: false"}

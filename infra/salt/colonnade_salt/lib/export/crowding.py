@@ -1,4 +1,4 @@
-"""Keeps a new minion within Colonnade's limit of collections, beyond which the rules with the last ids are ignored."""
+"""Keeps a new minion within Colonnade's limit of collections, beyond which the server fails its pillar."""
 
 import functools
 import itertools

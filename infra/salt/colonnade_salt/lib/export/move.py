@@ -152,7 +152,6 @@ def export_estate(opts, token_file, **arguments):
         stops.require_targets(targets, opts["id"])
         if "inventory_token_file" not in options:
             stops.require_inventory(opts["id"])
-        stops.require_room()
         stops.require_order(layers)
     is_stopping = earlier.names.has_stops and not choices.partial
     needs_master = is_stopping and not earlier.is_placed(opts["id"])

@@ -12,7 +12,7 @@ from typing import Any
 from . import rules
 from .collection import LIFT, Collection, stop_name
 from .combinations import Combinations
-from .crowding import LIMIT, ROOM
+from .crowding import ROOM
 from .estate import Estate
 from .layers import Layer
 from .markers import FILE_INFIX, MERGE_OPTIONS, NOT_PROVED, STOP, STOPS_SUFFIX, TOP_LABEL
@@ -38,7 +38,7 @@ class Stops:
 
     def __init__(self, plan: Plan, estate: Estate, names: Names, is_partial: bool) -> None:
         self._plan, self._estate, self._names, self._is_partial = plan, estate, names, is_partial
-        # Past the limit, a minion loses the collections with the last ids. A hidden stop must not displace a file.
+        # A full minion may lose only the collections `MASTER.stop.…`. A hidden stop must not fail its pillar.
         self._prefix = "stop" if is_partial and len(plan.collections) > MAX_COLLECTIONS else "00-stop"
         self._by_rule: dict[str, Collection] = {}
         self._unaffected: dict[str, Collection] = {}
@@ -101,26 +101,15 @@ class Stops:
         why = f"the files read {_grains(grains)}, and this minion has no inventory"
         step = "Set the option inventory_token_file, then run salt-run colonnade.inventory (for salt-ssh: hosts=FILE)"
         is_known = {"any": [{"field": rules.GRAINS + min(grains), "op": op} for op in ("exists", "absent")]}
-        self._stop_unless("inventory", f"{why}. {step}", [runner_id], is_known)
-        self.lines.append(f"{_TOP}: a host without an inventory")
-
-    def require_room(self) -> None:
-        """Past the limit, a minion loses the collection that lifts this stop before it loses any file."""
-        if not self._is_partial and len(self._plan.collections) > ROOM:
-            why = f"this minion matches more than {LIMIT} collections. Remove it from some, or export again"
-            self._stop_unless("room", why, [])
-            self.lines.append(f"{_TOP}: a host in more than {LIMIT} collections")
-
-    def _stop_unless(self, label: str, message: str, spared: list[str], *conditions: dict[str, Any]) -> None:
-        """Stop every minion, and lift the stop in a collection that sorts after those of the files."""
-        master, name = self._plan.master, f"{stop_name(TOP_LABEL)}/{label}"
+        master, name = self._plan.master, f"{stop_name(TOP_LABEL)}/inventory"
         # Today's minions keep their files even if two more collections don't fit.
-        spared = [*spared, *(minion for minion in self._plan.own if len(self._plan.joined(minion)) + 2 > ROOM)]
-        others = [{"not": rules.one_of("minion_id", sorted(spared))}] if spared else []
-        self._collection(label, *others).stops[name] = stop_of(message)
-        rule = rules.for_master(master, *others, *conditions)
-        lifting = self._plan.add(f"{master}.stop.{label}", f"Has {label}", self._estate.selected(rule), rule)
+        crowded = (minion for minion in self._plan.own if len(self._plan.joined(minion)) + 2 > ROOM)
+        others = {"not": rules.one_of("minion_id", sorted([runner_id, *crowded]))}
+        self._collection("inventory", others).stops[name] = stop_of(f"{why}. {step}")
+        rule = rules.for_master(master, others, is_known)
+        lifting = self._plan.add(f"{master}.stop.inventory", "Has inventory", self._estate.selected(rule), rule)
         lifting.stops[name] = LIFT
+        self.lines.append(f"{_TOP}: a host without an inventory")
 
     def base_of(self, layer: Layer) -> Collection:
         """Return the collection that lists all members of a frozen file."""
@@ -225,7 +214,7 @@ class Stops:
         is_crowded = any(len(plan.joined(minion)) + len(new) > MAX_COLLECTIONS for minion in plan.own)
         if is_crowded or not all(rules.fits(rule) and rules.is_understood(rule) for rule in new.values() if rule):
             return []
-        # This sorts after stop.room, so it never displaces that collection.
+        # A full minion may lose a collection with this prefix, and is then stopped.
         wanted = f"{plan.master}.stop.without.{slug(label, '.', 48)}"
         for key, rule in new.items():
             self._unaffected[key] = plan.add(wanted, f"No conflict with {label}", self._estate.selected(rule), rule)
