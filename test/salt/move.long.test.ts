@@ -261,6 +261,8 @@ describe(`migrating a pillar tree from Salt ${version}`, {
       'm1.sls.08-postgres.late',
       'm1.sls.09-postgres.server',
       'm1.sls.postgres.included',
+      'm1.stop.target.orchestrations',
+      'm1.stop.target.postgres.included',
     ]);
     assert.deepEqual(Object.keys(secrets).sort(), [
       'direct',

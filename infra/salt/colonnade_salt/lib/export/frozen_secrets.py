@@ -34,7 +34,8 @@ def find_secret_targets(
 ) -> tuple[dict[Layer, dict[str, Any]], list[str]]:
     """Return the rule that the members of each file must keep matching, and a problem for each file that has none."""
     secret_paths = {keys_of(path) for pillar in pillars for path in pillar.fields}
-    targets, problems = {}, []
+    targets: dict[Layer, dict[str, Any]] = {}
+    problems: list[str] = []
     for layer in (one for one in layers if one.doubt):
         if not (names := _list_secret_names(layer, secret_paths)):
             continue

@@ -76,11 +76,13 @@ class Stops:
 
     def require_targets(self, targets: dict[Layer, dict[str, Any]], runner_id: str) -> None:
         """Stop the members of these frozen files, and lift the stop by the rule of each file's target."""
-        master, lifting = self._plan.master, dict[str, Collection]()
+        master = self._plan.master
+        lifting: dict[str, Collection] = {}
         # A runner has no inventory, so no rule on grains would ever match it.
         is_runner = rules.one_of("minion_id", [runner_id])
         for layer, target in targets.items():
-            name, grains = f"{stop_name(layer.label)}/target", _grains(rules.grains_in(target))
+            name = f"{stop_name(layer.label)}/target"
+            grains = _grains(rules.grains_in(target))
             why = f"{layer.name} has secrets, and this minion is outside its target, which tests {grains}"
             step = "Correct or send its grains, or export again and delete what is then only in Colonnade"
             self.base_of(layer).stops[name] = stop_of(f"{why}. {step}")
@@ -101,7 +103,8 @@ class Stops:
         why = f"the files read {_grains(grains)}, and this minion has no inventory"
         step = "Set the option inventory_token_file, then run salt-run colonnade.inventory (for salt-ssh: hosts=FILE)"
         is_known = {"any": [{"field": rules.GRAINS + min(grains), "op": op} for op in ("exists", "absent")]}
-        master, name = self._plan.master, f"{stop_name(TOP_LABEL)}/inventory"
+        master = self._plan.master
+        name = f"{stop_name(TOP_LABEL)}/inventory"
         # Today's minions keep their files even if two more collections don't fit.
         crowded = (minion for minion in self._plan.own if len(self._plan.joined(minion)) + 2 > ROOM)
         others = {"not": rules.one_of("minion_id", sorted([runner_id, *crowded]))}
