@@ -3,17 +3,11 @@ import { type CallContext, ColonnadeError, LIMITS, remainingMs, shortenList } fr
 import type { ApiTokenRecord, EstateStore, PillarRecord, PillarVersion } from '@colonnade/estate-store';
 import { searchAudit } from '../audit/search.ts';
 import { findPersonCredentials, isTokenNamedAfter } from '../auth/person.ts';
-import { iterateRows } from '../estate/estate.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { isMinionGeneratedPillar } from '../generated-values/slots.ts';
 import { describeLeftBehind, LEFT_BEHIND_FILTER, type LeftBehindStore } from './left-behind.ts';
 import { createMovedFieldFinder, type MovedFieldFinder } from './moved-fields.ts';
-import {
-  findShownSecrets,
-  listDeletedShowings,
-  type PlainShowings,
-  readProposalShowings,
-} from './plain-elsewhere.ts';
+import { createPlainValueTracer, type PlainValueTracer } from './plain-elsewhere.ts';
 import {
   findKnownSecretsInProposal,
   findRevealedSecrets,
@@ -55,8 +49,7 @@ type Search = Deps & {
   /** The user's own names, and those on the tokens that they created. */
   names: Set<string>;
   offers?: ProposedSecretAuthorship;
-  showings?: PlainShowings;
-  deletedByName: Map<string, Promise<PillarVersion[]>>;
+  plainValues: PlainValueTracer;
   findMoved: MovedFieldFinder;
   position: UserExposureCursor;
   results: Omit<ExposureResults, 'next'>;
@@ -97,12 +90,14 @@ export async function findUserExposure(
   const reservedMs = remainingMs(deps.call) / 2;
   const position = parseUserExposureCursor(cursor);
   const results: Search['results'] = { findings: [], limits: [] };
-  const search = {
+  const search: Search = {
     ...deps,
     user,
     tokens: await deps.store.listTokens(),
     names: new Set<string>(),
-    deletedByName: new Map(),
+    plainValues: createPlainValueTracer(deps.store, (versions, reveals) =>
+      tracePillar(search, versions, reveals),
+    ),
     findMoved: createMovedFieldFinder(deps.store),
     position,
     results,
@@ -191,7 +186,7 @@ async function readUnseals(search: Search): Promise<string | undefined> {
 }
 
 async function readHistories(search: Search): Promise<string | undefined> {
-  const { store, names, position, results } = search;
+  const { store, names, plainValues, position, results } = search;
   const { rows, next } = await store.listPillars(
     { tgtTypes: TARGETS },
     { after: position.after, limit: STEP_SIZE },
@@ -205,8 +200,8 @@ async function readHistories(search: Search): Promise<string | undefined> {
     position.isKnown ||= [pillar, ...versions].some(
       (version) => names.has(version.updatedBy) || names.has(version.createdBy),
     );
-    await traceHistory(search, versions);
-    if (pillar.isSecret && couldHaveLostFields(pillar)) await traceFormerPlaces(search, pillar, versions);
+    await plainValues.traceHistory(versions);
+    if (pillar.isSecret && couldHaveLostFields(pillar)) await plainValues.traceFormerPlaces(pillar, versions);
     if (pillar.isSecret && versions[0]?.op !== 'create')
       results.limits.push('Retention has removed versions of some secrets, so their authors are unknown.');
   }
@@ -214,59 +209,12 @@ async function readHistories(search: Search): Promise<string | undefined> {
 }
 
 async function readDeleted(search: Search): Promise<string | undefined> {
-  const { store, position } = search;
+  const { store, plainValues, position } = search;
   const { rows, next } = await store.listDeleted({}, { after: position.after, limit: STEP_SIZE });
   const pids = await store.filterEverOutlined(rows.filter(couldHaveLostFields).map(({ pid }) => pid));
-  for (const pid of pids.toSorted()) await traceHistory(search, await store.listVersions(pid));
-  await traceSuccessors(search, rows.filter(couldHaveLostFields));
+  for (const pid of pids.toSorted()) await plainValues.traceHistory(await store.listVersions(pid));
+  await plainValues.traceSuccessors(rows.filter(couldHaveLostFields));
   return next;
-}
-
-/** Adds the secrets that have taken the place of these deleted pillars' plain values. */
-async function traceSuccessors(search: Search, deleted: readonly PillarVersion[]): Promise<void> {
-  if (deleted.length === 0) return;
-  const { store } = search;
-  const pillarenv = [...new Set(deleted.map((pillar) => pillar.pillarenv))];
-  const name = [...new Set(deleted.map((pillar) => pillar.name))];
-  for (const secret of await store.pickPillars({ pillarenv, name, isSecret: true }))
-    for (const old of deleted)
-      if (isSamePlace(old, secret)) await traceSuccessor(search, await store.listVersions(secret.pid), old);
-}
-
-/** Does the same for a secret that has since been renamed or moved, which `traceSuccessors` can't find. */
-async function traceFormerPlaces(
-  search: Search,
-  pillar: PillarRecord,
-  versions: readonly PillarVersion[],
-): Promise<void> {
-  const { store, deletedByName } = search;
-  const former = versions.filter((version) => !isSamePlace(version, pillar));
-  for (const [name, places] of Map.groupBy(former, (version) => version.name)) {
-    const deleted = await deletedByName.getOrInsertComputed(name, () =>
-      Array.fromAsync(iterateRows((page) => store.listDeleted({ name }, page))),
-    );
-    for (const old of deleted)
-      if (places.some((place) => isSamePlace(old, place))) await traceSuccessor(search, versions, old);
-  }
-}
-
-async function traceSuccessor(
-  search: Search,
-  versions: readonly PillarVersion[],
-  deleted: PillarVersion,
-): Promise<void> {
-  const showings = listDeletedShowings(await search.store.listVersions(deleted.pid));
-  await tracePillar(search, versions, findShownSecrets(versions, showings));
-}
-
-function isSamePlace(a: PillarRecord, b: PillarRecord): boolean {
-  return a.pillarenv === b.pillarenv && a.name === b.name;
-}
-
-/** Like `tracePillar`, and includes what proposals have shown in the pillar's place. */
-async function traceHistory(search: Search, versions: readonly PillarVersion[]): Promise<void> {
-  search.showings ??= await readProposalShowings(search.store);
-  await tracePillar(search, versions, findShownSecrets(versions, search.showings));
 }
 
 /** Only the pillars that a repository's files describe can lose a field to another pillar. */
@@ -278,8 +226,8 @@ function couldHaveLostFields(pillar: PillarRecord): boolean {
 async function tracePillar(
   search: Search,
   versions: readonly PillarVersion[],
-  reveals: readonly AuditedReveal[] = [],
-) {
+  reveals: readonly AuditedReveal[],
+): Promise<void> {
   const { store, names, findMoved, results } = search;
   search.offers ??= await readProposedSecretAuthorship(store, names);
   results.findings.push(...findSecretsKnownToUser(versions, names, reveals, search.offers));
