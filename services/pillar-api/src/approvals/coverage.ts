@@ -1,8 +1,9 @@
 // Tells a reviewer what a change to a protection does to the minions that it covers.
 import { describeMinionKey, formatQuantity, minionTarget, type TargetPlace } from '@colonnade/contracts';
 import { type EstateStore, type ProtectionRecord, splitMinionKey } from '@colonnade/estate-store';
+import { indexCollections } from '../estate/collection-index.ts';
 import { iterateRows } from '../estate/estate.ts';
-import { formatMinionKey, includeDescendants } from '../minions/reach.ts';
+import { formatMinionKey } from '../minions/reach.ts';
 
 type Store = Pick<EstateStore, 'listMinions' | 'listCollections'>;
 type Coverage = Pick<ProtectionRecord, 'collection' | 'via'> | undefined;
@@ -56,14 +57,10 @@ function describeCoverage(coverage: Coverage): string | undefined {
 
 async function findUncoveredMinions(store: Store, before: Coverage, after: Coverage): Promise<string[]> {
   if (after !== undefined && after.collection === undefined) return [];
-  const stillCovered = await includeDescendants(
-    store,
-    after?.collection === undefined ? [] : [after.collection],
-  );
+  const { withDescendants } = indexCollections(await store.listCollections());
+  const stillCovered = withDescendants(after?.collection === undefined ? [] : [after.collection]);
   const collections =
-    before?.collection === undefined
-      ? undefined
-      : [...(await includeDescendants(store, [before.collection]))];
+    before?.collection === undefined ? undefined : [...withDescendants([before.collection])];
   const uncovered: string[] = [];
   for await (const minion of iterateRows((page) =>
     store.listMinions({ collections, withServices: true }, page),
