@@ -2,6 +2,7 @@ import type { TgtType } from '@colonnade/contracts';
 import type { ImportBatch, ImportChange } from './mutations/import.ts';
 import type { Clock } from './records/bookkeeping.ts';
 import type { PillarRecord } from './records/pillars.ts';
+import type { RecordState, RecordsWithHistory } from './records/record-history.ts';
 import type { RecordByTable } from './records/records.ts';
 import type { MinionSelector, RangeCondition } from './records/rows.ts';
 
@@ -77,6 +78,11 @@ export interface EstateView extends BatchLookups, AsyncDisposable {
    * @throws ColonnadeError `unavailable`, also when the snapshot is too old
    */
   pages<K extends keyof EstateViewRowByTable>(table: K): AsyncIterable<readonly EstateViewRowByTable[K][]>;
+  /** Returns the current states of a whole table, and those that ended after a tick. Each record's come oldest first. */
+  listStatesSince<T extends keyof RecordsWithHistory>(
+    table: T,
+    since: number,
+  ): Promise<readonly RecordState<RecordsWithHistory[T]>[]>;
 }
 
 export type PillarSearchFilter = {

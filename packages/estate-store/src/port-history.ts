@@ -72,11 +72,6 @@ export interface HistoryStore {
     table: T,
     key: string,
   ): Promise<readonly RecordState<RecordsWithHistory[T]>[]>;
-  /** Returns the current states of a whole table, and those that ended after a tick. Each record's come oldest first. */
-  listStatesSince<T extends keyof RecordsWithHistory>(
-    table: T,
-    since: number,
-  ): Promise<readonly RecordState<RecordsWithHistory[T]>[]>;
   /**
    * Returns the names that a minion was moved or renamed from or to, one step away.
    * @param key `master/id`, as are the results

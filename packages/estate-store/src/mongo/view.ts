@@ -2,6 +2,8 @@ import type { ClientSession } from 'mongodb';
 import type { EstateView } from '../port-bulk.ts';
 import { createBatchLookups } from '../reads/batch-lookups.ts';
 import type { CollectionCache } from '../reads/collection-cache.ts';
+import { listStatesSince } from '../reads/record-history.ts';
+import type { ReadRunner } from '../reads/records.ts';
 import { isAtLeastAsNew, readClock } from './clock.ts';
 import type { Connection } from './connection.ts';
 import { staleReadError } from './errors.ts';
@@ -31,8 +33,10 @@ export async function openView(
     if (!isAtLeastAsNew(clock, newest)) throw staleReadError();
     const { incarnation, tick } = clock;
     const rows = createRowStore(connection.tables, queryOptions);
+    const read: ReadRunner = (run) => connection.use(async () => await run(rows));
     return {
-      ...createBatchLookups((run) => connection.use(async () => await run(rows))),
+      ...createBatchLookups(read),
+      listStatesSince: (table, since) => listStatesSince(read, table, since),
       clock: { incarnation, tick },
       async listCollections() {
         const entry = await connection.use(() => cache.read(rows, clock));

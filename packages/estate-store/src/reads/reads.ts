@@ -19,7 +19,7 @@ import { listDeleted } from './deleted.ts';
 import { createMinionStateReads, type MinionStateReads } from './minion-states.ts';
 import { listNewestChanges } from './newest-changes.ts';
 import { listOutlinedVersions } from './outline-history.ts';
-import { findMoves, listStatesSince, readReasons, readStates } from './record-history.ts';
+import { findMoves, readReasons, readStates } from './record-history.ts';
 import { createRecordReads, type ReadRunner, type RecordReads, readPage } from './records.ts';
 import { findScopeChange, listScopePids, readScopePage } from './scope-history.ts';
 import { createSecretUseReads, type SecretUseReads } from './secret-uses.ts';
@@ -34,7 +34,7 @@ type Reads = RecordReads &
     | ('getPillar' | 'findPillar' | 'listPillars' | 'searchPillars' | 'listVersions' | 'getVersion')
     | ('listScopePids' | 'readScopePage' | 'findScopeChange' | 'getBranch' | 'readStates' | 'readReasons')
     | ('findSavedResponse' | 'readOutbox' | 'getVersionBefore' | 'listDeleted' | 'listOutlines' | 'findMoves')
-    | ('wasApplied' | 'listNewestChanges' | 'filterEverOutlined' | 'listOutlinedVersions' | 'listStatesSince')
+    | ('wasApplied' | 'listNewestChanges' | 'filterEverOutlined' | 'listOutlinedVersions')
     | ('getLease' | 'readInstallationMark' | 'readMetadata')
   >;
 
@@ -90,7 +90,6 @@ export function createReads(
     findScopeChange: (scope, query) =>
       readInSnapshot((rows, clock) => findScopeChange(rows, clock, scope, query)),
     readStates: (table, key) => readInSnapshot((rows) => readStates(rows, table, key)),
-    listStatesSince: (table, since) => readInSnapshot((rows) => listStatesSince(rows, table, since)),
     listOutlinedVersions: (page) => read((rows) => listOutlinedVersions(rows, page)),
     findMoves: (key) => readInSnapshot((rows) => findMoves(rows, key)),
     readReasons: (ticks) => read((rows) => readReasons(rows, ticks)),

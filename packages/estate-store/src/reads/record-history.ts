@@ -1,13 +1,15 @@
+import { LIMITS } from '@colonnade/contracts';
 import {
   previousStatePrefix,
   type RecordState,
   type RecordsWithHistory,
   toTickKey,
 } from '../records/record-history.ts';
-import type { MinionRecord } from '../records/records.ts';
+import type { MinionRecord, RowByTable } from '../records/records.ts';
 import type { RowStore, Where } from '../records/rows.ts';
 import { getExplicitCollections } from '../rules/memberships.ts';
 import { toMinionKey } from '../rules/page.ts';
+import { type ReadRunner, readPage } from './records.ts';
 
 /** Returns the stored states of a record, oldest first. */
 export async function readStates<T extends keyof RecordsWithHistory>(
@@ -17,35 +19,47 @@ export async function readStates<T extends keyof RecordsWithHistory>(
 ): Promise<RecordState<RecordsWithHistory[T]>[]> {
   const prefix = previousStatePrefix(table, key);
   // ":" sorts right after the digits.
-  const states = await readPreviousStates<T>(rows, { id: { above: prefix, below: `${prefix}:` } });
+  const where = { id: { above: prefix, below: `${prefix}:` } };
+  const states = (await rows.find('former', { where })).map(toPreviousState<T>);
   const record = (await rows.get(table, key)) as RecordsWithHistory[T] | undefined;
   return record === undefined ? states : [...states, { record, end: undefined }];
 }
 
-/** Returns the current states of a whole table, and those that ended after a tick. */
+/**
+ * Returns the current states of a whole table, and those that ended after a tick.
+ * @param read must see the same snapshot for every page
+ */
 export async function listStatesSince<T extends keyof RecordsWithHistory>(
-  rows: RowStore,
+  read: ReadRunner,
   table: T,
   since: number,
 ): Promise<RecordState<RecordsWithHistory[T]>[]> {
-  const where = { id: { above: `${table}:`, below: `${table};` }, tick: { above: since } };
-  const records = (await rows.find(table)) as readonly RecordsWithHistory[T][];
-  return [
-    ...(await readPreviousStates<T>(rows, where)),
-    ...records.map((record) => ({ record, end: undefined })),
-  ];
+  const states: RecordState<RecordsWithHistory[T]>[] = [];
+  const limit = LIMITS.pageRows;
+  for (let above: string | undefined = `${table}:`; above !== undefined;) {
+    const where: Where = { id: { above, below: `${table};` }, tick: { above: since } };
+    const page = await read((rows) => readPage(rows, 'former', where, { after: undefined, limit }));
+    states.push(...page.rows.map(toPreviousState<T>));
+    above = page.next;
+  }
+  let after: string | undefined;
+  do {
+    const page = await read((rows) => readPage(rows, table, {}, { after, limit }));
+    for (const record of page.rows) states.push({ record: record as RecordsWithHistory[T], end: undefined });
+    after = page.next;
+  } while (after !== undefined);
+  return states;
 }
 
-async function readPreviousStates<T extends keyof RecordsWithHistory>(
-  rows: RowStore,
-  where: Where,
-): Promise<RecordState<RecordsWithHistory[T]>[]> {
-  return (await rows.find('former', { where })).map(
-    ({ was, tick, endedBy: by, endedAtMs: atMs, isDeleted }) => {
-      const { holders, ...record } = JSON.parse(was);
-      return { record, end: { tick, by, atMs, isDeleted }, ...(holders && { holders }) };
-    },
-  );
+function toPreviousState<T extends keyof RecordsWithHistory>({
+  was,
+  tick,
+  endedBy: by,
+  endedAtMs: atMs,
+  isDeleted,
+}: RowByTable['former']): RecordState<RecordsWithHistory[T]> {
+  const { holders, ...record } = JSON.parse(was);
+  return { record, end: { tick, by, atMs, isDeleted }, ...(holders && { holders }) };
 }
 
 /** The keys of all minions' previous states. ";" sorts right after ":". */

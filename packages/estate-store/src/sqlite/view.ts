@@ -2,6 +2,8 @@ import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import type { EstateView, EstateViewRowByTable } from '../port-bulk.ts';
 import { createBatchLookups } from '../reads/batch-lookups.ts';
 import type { CollectionCache } from '../reads/collection-cache.ts';
+import { listStatesSince } from '../reads/record-history.ts';
+import type { ReadRunner } from '../reads/records.ts';
 import { toStoreError, withStoreErrors } from './errors.ts';
 import { openReadOnly, readClock } from './read-connection.ts';
 import { createRowStore, readPages } from './rows.ts';
@@ -23,11 +25,17 @@ export function openView(path: string, busyTimeoutMs: number, cache: CollectionC
   });
   const { incarnation, tick } = clock;
   const rows = createRowStore(db);
+  const read: ReadRunner = async (run) => {
+    await yieldIfBusy();
+    try {
+      return await run(rows);
+    } catch (error) {
+      throw toStoreError(error);
+    }
+  };
   return {
-    ...createBatchLookups(async (run) => {
-      await yieldIfBusy();
-      return withStoreErrors(() => run(rows));
-    }),
+    ...createBatchLookups(read),
+    listStatesSince: (table, since) => listStatesSince(read, table, since),
     clock: { incarnation, tick },
     listCollections: () =>
       cache.read(rows, clock).then(cache.save, (error: unknown) => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LIMITS } from '@colonnade/contracts';
 import type { EstateStore, RecordsWithHistory } from '@colonnade/estate-store';
 import * as h from '@colonnade/test-support/estate-store/harness';
 
@@ -15,6 +16,27 @@ async function summarizeStates<T extends keyof RecordsWithHistory>(
 }
 
 export function testRecordHistory(create: h.CreateHarness): void {
+  test("a view lists a table's states over several pages, as they were when it was opened", async () => {
+    await h.withStore(create, async (store) => {
+      const ids = Array.from({ length: LIMITS.pageRows + 2 }, (_, i) => `web${1000 + i}`);
+      const putAll = async (expect: number | 'absent') => {
+        const changes = ids.map((id) => ({ ...h.putMinion('m', id), expect }));
+        while (changes.length > 0) await store.stageImport('i', changes.splice(0, LIMITS.importStageRows));
+        await store.applyImport('i', { changes: ids.length, by: 'ada', atMs: h.NOW_MS, events: [] });
+      };
+      await h.writeTick(store, h.putMaster('m'), h.putCollection('a'));
+      await putAll('absent');
+      await putAll(2);
+      await using view = await store.openView();
+      await h.writeTick(store, { kind: 'minion.delete', master: 'm', id: 'web1000', expect: 3 });
+      const list = async (since: number) =>
+        (await view.listStatesSince('minions', since)).map(({ record, end }) => `${record.id} ${end?.tick}`);
+      const current = ids.map((id) => `${id} undefined`);
+      assert.deepEqual(await list(2), [...ids.map((id) => `${id} 3`), ...current]);
+      assert.deepEqual(await list(3), current);
+    });
+  });
+
   test('keeps former memberships and their reasons across changes, rules, imports and a deletion', async () => {
     await h.withStore(create, async (store) => {
       const start = [h.putMaster('m'), h.putCollection('a'), h.putCollection('b')];

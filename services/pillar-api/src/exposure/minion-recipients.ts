@@ -24,7 +24,7 @@ import { createPastDeliveries, type PastDeliveries } from './past-deliveries.ts'
 import { findRecordAt, type PastFleet, readPastFleet } from './past-fleet.ts';
 import type { SecretHistory } from './secret-history.ts';
 
-type Store = Pick<EstateStore, 'listStatesSince' | 'getTask'>;
+type Store = Pick<EstateStore, 'openView' | 'getTask'>;
 type AuditItem = Awaited<ReturnType<typeof searchAudit>>['items'][number];
 type Member = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
 

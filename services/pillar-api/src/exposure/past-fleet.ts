@@ -21,14 +21,12 @@ export type PastFleet = {
 };
 
 /** Leaves out the states that had ended by the tick `since`. */
-export async function readPastFleet(
-  store: Pick<EstateStore, 'listStatesSince'>,
-  since: number,
-): Promise<PastFleet> {
+export async function readPastFleet(store: Pick<EstateStore, 'openView'>, since: number): Promise<PastFleet> {
+  await using view = await store.openView();
   const read = async <T extends keyof RecordsWithHistory>(
     table: T,
     getKey: (record: RecordsWithHistory[T]) => string,
-  ) => Map.groupBy(await store.listStatesSince(table, since), ({ record }) => getKey(record));
+  ) => Map.groupBy(await view.listStatesSince(table, since), ({ record }) => getKey(record));
   const minions = await read('minions', formatMinionKey);
   const collections = await read('collections', ({ id }) => id);
   const masters = await read('masters', ({ id }) => id);
