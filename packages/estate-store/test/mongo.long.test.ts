@@ -3,8 +3,14 @@ import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { minionTarget } from '@colonnade/contracts';
-import { buildApiRole, type Clock, openMongoReader, openMongoStore } from '@colonnade/estate-store';
+import { LIMITS, minionTarget } from '@colonnade/contracts';
+import {
+  buildApiRole,
+  type Clock,
+  type ImportChange,
+  openMongoReader,
+  openMongoStore,
+} from '@colonnade/estate-store';
 import * as h from '@colonnade/test-support/estate-store/harness';
 import { skipWithoutMongo, startTestMongo, type TestMongo } from '@colonnade/test-support/mongo';
 import { type Document, Long, MongoClient } from 'mongodb';
@@ -102,6 +108,35 @@ test("listing root pillars reads no minion's pillars", { skip }, async () => {
   await using client = connect(mongo);
   const plan = await client.db(location.database).command({ explain: find, verbosity: 'executionStats' });
   assert.deepEqual([plan.executionStats.nReturned, plan.executionStats.totalDocsExamined], [1, 1]);
+});
+
+test('long reads come in batches, so that other requests run in between', { skip }, async () => {
+  mongo ??= await startTestMongo();
+  const { url, user, password, freshDatabase } = mongo;
+  const timeouts = { selectTimeoutMs: TIMEOUT_MS, writeTimeoutMs: TIMEOUT_MS };
+  const location = { url, user, password, database: freshDatabase(), ...timeouts };
+  const commands: Document[] = [];
+  await using store = await openMongoStore({
+    ...location,
+    onCommand: ({ command }) => commands.push(command),
+  });
+  const ids = Array.from({ length: 1100 }, (_, i) => `p${i}`);
+  const changes = ids.map((id) => h.createPillar(id)) as ImportChange[];
+  while (changes.length > 0) await store.stageImport('i', changes.splice(0, LIMITS.importStageRows));
+  await store.applyImport('i', { changes: ids.length, by: 'ada', atMs: h.NOW_MS, events: [] });
+  commands.length = 0;
+
+  assert.equal((await store.pickPillars({ pid: ids })).length, ids.length);
+  const { scopes } = await h.takeSnapshot(store, { scopes: ['base'] });
+  assert.equal(scopes.get('base')?.length, ids.length);
+  await store.pickMinions(['m/web']);
+  const reads = commands.filter(({ find, collection }) =>
+    ['pillars', 'colonnade_minions'].includes(find ?? collection),
+  );
+  assert.deepEqual(
+    reads.map(({ batchSize }) => batchSize),
+    [1000, 1000, 1000, 1000, 1000],
+  );
 });
 
 test('while nobody writes, a reader gets rows without a transaction', {

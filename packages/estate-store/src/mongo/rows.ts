@@ -27,6 +27,9 @@ import {
 import { INDEX } from './schema.ts';
 import type { StoredValue } from './stored-value.ts';
 
+/** A batch is decoded without a break, and by default it can hold 16 MiB. */
+const BATCH_ROWS = 1000;
+
 /** Builds the document for a complete row whose values are already in stored form. */
 export function toDocument(table: Table, row: object): Document {
   if (table === 'pillars')
@@ -73,6 +76,7 @@ export async function* readPages<T extends Table>(
 /** @param queryOptions the session and time limit for every operation */
 export function createRowStore(tables: Tables, queryOptions: object) {
   const getCollection = (table: Table) => getMongoCollection(tables, table);
+  const batchedOptions = { ...queryOptions, batchSize: BATCH_ROWS };
   const keyFilter = (table: Table, key: string): Document => ({ [table === 'pillars' ? 'pid' : '_id']: key });
   return {
     async get<T extends Table>(table: T, key: string): Promise<RowByTable[T] | undefined> {
@@ -82,7 +86,7 @@ export function createRowStore(tables: Tables, queryOptions: object) {
     async getAll<T extends Table>(table: T, keys: readonly string[]) {
       const filter = { _id: { $in: [...keys] } } as Document;
       const documents =
-        keys.length === 0 ? [] : await getCollection(table).find(filter, queryOptions).toArray();
+        keys.length === 0 ? [] : await getCollection(table).find(filter, batchedOptions).toArray();
       const rowsByKey = new Map(documents.map((document) => [String(document._id), toRow(table, document)]));
       return new Map(keys.map((key) => [key, rowsByKey.get(key)] as const));
     },
@@ -107,7 +111,7 @@ export function createRowStore(tables: Tables, queryOptions: object) {
         (name) => [name, order === 'first' ? 1 : -1] as const,
       );
       const options = {
-        ...queryOptions,
+        ...batchedOptions,
         sort: new Map(sort),
         limit,
         skip,
@@ -117,9 +121,8 @@ export function createRowStore(tables: Tables, queryOptions: object) {
         ...(table === 'pillars' || table === 'former' ? { allowDiskUse: true } : {}),
         ...(table === 'marks' ? { projection: { value: 0, value_json: 0 } } : {}),
       };
-      return (await getCollection(table).find(pageFilter, options).toArray()).map((document) =>
-        toRow(table, document),
-      );
+      const cursor = getCollection(table).find(pageFilter, options);
+      return await cursor.map((document) => toRow(table, document)).toArray();
     },
     async has(table, where) {
       const options = { ...queryOptions, hint: chooseIndex(table, where), projection: { _id: 1 } };
@@ -193,9 +196,9 @@ export function createRowStore(tables: Tables, queryOptions: object) {
     async readScopes(pillarenvs) {
       const byScope = new Map(pillarenvs.map((scope): [string, PillarRecord[]] => [scope, []]));
       if (pillarenvs.length === 0) return byScope;
-      const options = { ...queryOptions, sort: { pillarenv: 1, name: 1, pid: 1 } } as const;
-      const documents = await tables.pillars.find({ pillarenv: { $in: [...pillarenvs] } }, options).toArray();
-      for (const document of documents) byScope.get(document.pillarenv)?.push(toPillar(document));
+      const options = { ...batchedOptions, sort: { pillarenv: 1, name: 1, pid: 1 } } as const;
+      const cursor = tables.pillars.find({ pillarenv: { $in: [...pillarenvs] } }, options);
+      for (const pillar of await cursor.map(toPillar).toArray()) byScope.get(pillar.pillarenv)?.push(pillar);
       return byScope;
     },
     async readChanges(since, max) {
