@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { constants, DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
-import { openSqliteStore } from '@colonnade/estate-store';
+import { openSqliteStore, type PillarFilter } from '@colonnade/estate-store';
 import * as h from '@colonnade/test-support/estate-store/harness';
 import { tempDir } from '@colonnade/test-support/temp';
 
@@ -51,4 +51,22 @@ test("a page of a collection's members starts at the cursor, rather than at the 
   const steps = plan.map(({ detail }) => detail).join('\n');
   assert.match(steps, /\(collection_id=\? AND \(master,minion_id\)>\(\?,\?\)\)/u);
   assert.doesNotMatch(steps, /SCAN/u);
+});
+
+test('a page of all pillars starts at the cursor, while a page of one target uses its index', async (t) => {
+  await using dir = await tempDir('statements');
+  await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') });
+  const prepare = t.mock.method(DatabaseSync.prototype, 'prepare');
+  const explain = async (filter: PillarFilter) => {
+    await store.listPillars(filter, { after: 'p', limit: 10 });
+    const list = prepare.mock.calls.findLast((call) => call.arguments[0].includes('FROM pillars'));
+    assert.ok(list);
+    const plan = (list.this as DatabaseSync).prepare(`EXPLAIN QUERY PLAN ${list.arguments[0]}`).all();
+    return plan.map(({ detail }) => detail).join('\n');
+  };
+  const all = await explain({ tgtTypes: ['root', 'collection', 'minion'] });
+  assert.match(all, /\(pid>\?\)/u);
+  assert.doesNotMatch(all, /TEMP B-TREE/u);
+  assert.match(await explain({ tgtTypes: ['minion'], tgtId: 'web' }), /\(tgt_type=\? AND tgt_id=\?\)/u);
+  assert.match(await explain({ tgtTypes: ['root'] }), /\(tgt_type=\?/u);
 });

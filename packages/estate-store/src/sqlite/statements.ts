@@ -169,14 +169,23 @@ export function findRows<T extends Table>(db: Db, table: T, query: RowQuery): Ro
     params.push(...last);
   }
   const orderBy = order === 'first' ? key : TABLE_SQL[table].descendingKey;
-  // SQLite would rather scan all outlines than sort those of a few scopes.
-  const index = where.hasOutline && where.pillarenv ? 'INDEXED BY outlines_by_env' : '';
+  const index = table === 'pillars' ? choosePillarIndex(where) : '';
   const page = `${buildWhereClause(conditions)} ORDER BY ${orderBy} LIMIT +? OFFSET ?`;
   const sql =
     members === undefined
       ? `${select} ${index} ${page}`
       : `${select} WHERE (${key}) IN (SELECT DISTINCT ${key} FROM (${members.sql}) ${page}) ORDER BY ${orderBy}`;
   return db.allAsArrays(sql, ...params, limit, skip).map((values) => toRow(table, values));
+}
+
+/** Returns an `INDEXED BY` clause where SQLite's own choice is poor. */
+function choosePillarIndex({ tgtType, ...rest }: Where): string {
+  // It would rather scan all outlines than sort those of a few scopes.
+  if (rest.hasOutline && rest.pillarenv) return 'INDEXED BY outlines_by_env';
+  // It would find nearly all pillars by their type, and sort them again for each page. This index is the primary key.
+  const includesMinions = Array.isArray(tgtType) && tgtType.includes('minion');
+  const isNarrowed = Object.values(rest).some((condition) => condition !== undefined);
+  return includesMinions && !isNarrowed ? 'INDEXED BY sqlite_autoindex_pillars_1' : '';
 }
 
 /**
