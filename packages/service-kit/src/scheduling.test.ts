@@ -27,16 +27,17 @@ test('within rejects when the time limit passes', async () => {
 test('a long loop yields after each slice, and a short one that runs in between never does', async (t) => {
   let nowMs = 0;
   t.mock.method(performance, 'now', () => nowMs);
-  const countYields = async (steps: number) => {
+  const countYields = async (steps: number, stepMs = 1) => {
     let yields = 0;
     await nextTurn();
     for (let step = 0; step < steps; step += 1) {
       const turn = yieldIfBusy();
       if (turn !== undefined) yields += 1;
       await turn;
-      nowMs += 1;
+      nowMs += stepMs;
     }
     return yields;
   };
   assert.deepEqual(await Promise.all([countYields(20), countYields(3)]), [4, 0]);
+  assert.equal(await countYields(10, 30), 9, 'two long steps never share a turn');
 });

@@ -12,10 +12,8 @@ let sliceEndMs: number | undefined;
  * made to yield because of a long one.
  */
 export function yieldIfBusy(): Promise<void> | undefined {
-  if (sliceEndMs !== undefined) return performance.now() < sliceEndMs ? undefined : nextTurn();
-  sliceEndMs = performance.now() + SLICE_MS;
-  // A tick that is queued by a microtask runs once no microtasks are left.
-  queueMicrotask(() => process.nextTick(endSlice));
+  if (sliceEndMs === undefined) startSlice();
+  else if (performance.now() >= sliceEndMs) return nextTurn().then(startSlice);
   return undefined;
 }
 
@@ -27,6 +25,12 @@ export async function mapWithYields<T, R>(items: Iterable<T>, convert: (item: T)
     await yieldIfBusy();
   }
   return results;
+}
+
+function startSlice(): void {
+  sliceEndMs = performance.now() + SLICE_MS;
+  // A tick that is queued by a microtask runs once no microtasks are left.
+  queueMicrotask(() => process.nextTick(endSlice));
 }
 
 function endSlice(): void {
