@@ -22,6 +22,7 @@ import type {
   PillarRecord,
   RepositoryRecord,
 } from '@colonnade/estate-store';
+import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import { computeRights } from '../auth/authenticate.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
@@ -101,7 +102,7 @@ export async function findPillarAccess(
       ),
     ],
   };
-  addHosts(access, question, receivers);
+  await addHosts(access, question, receivers);
   addServices(
     access,
     question,
@@ -149,12 +150,17 @@ async function listReceivers(
   return { receivers: [...byKey.values()], isComplete };
 }
 
-function addHosts(access: PillarAccess, question: Question, receivers: readonly Receiver[]): void {
+async function addHosts(
+  access: PillarAccess,
+  question: Question,
+  receivers: readonly Receiver[],
+): Promise<void> {
   const { pillar, viewer, teams } = question;
   const findMinionTeam = createMinionTeamLookup(teams);
   const hostCounts = new Map<string, number>();
   const masters = new Map<string, { count: number; isVisible: boolean; hasLookups: boolean }>();
   for (const { minion, acceptedReason, ...host } of receivers) {
+    await yieldIfBusy();
     const isVisible = viewer.canRead(minionTarget(minion.id, minion.master));
     const team = findMinionTeam(minion.master, minion.id);
     if (team !== undefined && host.byRule === undefined)

@@ -1,5 +1,6 @@
 import { LIMITS, type MergeWarning } from '@colonnade/contracts';
 import type { EstateStore, Mutation, OutboxDraft, WriteBatchResult } from '@colonnade/estate-store';
+import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import type { Principal } from '../auth/authenticate.ts';
 import type { BulkStage, ChangeEvaluation, ChangeRequest, RecordChange } from './pipeline-types.ts';
 
@@ -54,7 +55,10 @@ export async function* iterateRows<T>(
   let after: string | undefined;
   do {
     const { rows, next } = await readPage({ after, limit: LIMITS.pageRows });
-    yield* rows;
+    for (const row of rows) {
+      yield row;
+      await yieldIfBusy();
+    }
     after = next;
   } while (after !== undefined);
 }

@@ -19,6 +19,7 @@ import {
   splitMinionKey,
 } from '@colonnade/estate-store';
 import { BASE_ENV } from '@colonnade/merge';
+import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import { iterateRows } from '../estate/estate.ts';
 import { formatMinionKey, type MinionKey } from '../minions/reach.ts';
 import {
@@ -187,8 +188,12 @@ async function findExposedSecrets(
   ]);
   const findMoved = createMovedFieldFinder(store);
   const find = async (evidence: LookupEvidence): Promise<ExposureFinding[]> => {
+    // Each of these passes reads the outlines of all lookup secrets in the scopes.
+    await yieldIfBusy();
     const everDelivered = filterDelivered(versions, evidence);
+    await yieldIfBusy();
     const exposed = withPreviouslyDelivered(filterDelivered(pillars, evidence), everDelivered, past);
+    await yieldIfBusy();
     const moved = await findMoved(findRemovedFields(everDelivered, past));
     return [
       ...[...exposed.values()].flatMap(([pillar, reason]) =>

@@ -6,6 +6,7 @@ import {
   readOutline,
 } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
+import { mapWithYields } from '@colonnade/service-kit/scheduling';
 import {
   formatFieldPath,
   getGeneratedPillarName,
@@ -93,7 +94,7 @@ export async function toExposedSecrets(
 ): Promise<ExposedSecret[]> {
   const isPerMinion = ({ pillar }: ExposureFinding) => readOutline(pillar.value)?.generated === true;
   const recipes = findings.some(isPerMinion) ? await readRecipes(store) : undefined;
-  return findings.map((finding) => {
+  return await mapWithYields(findings, (finding) => {
     const { pillar, secret, reasons, proposal } = finding;
     const { pid, tgtType: tgt_type, tgtId: tgt_id, pillarenv, name } = pillar;
     const args = isPerMinion(finding)

@@ -1,4 +1,5 @@
 import { ColonnadeError, missingRecordErrorOptions, type Place } from '@colonnade/contracts';
+import { mapWithYields } from '@colonnade/service-kit/scheduling';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { createPermissionFilter, requirePermissionOn, requireTeamPermissionOn } from '../auth/rights.ts';
@@ -108,9 +109,8 @@ export function createRecordHandlers<P, R extends { tick: number }, V extends { 
             large.getSizedValue,
           );
     const incarnation = await estate.incarnation();
-    const items = (large === undefined ? rows.filter(isVisible) : rows).map((record) =>
-      view(record, incarnation),
-    );
+    const visible = large === undefined ? rows.filter(isVisible) : rows;
+    const items = await mapWithYields(visible, (record) => view(record, incarnation));
     return { body: { items, next_cursor: encodeCursor(next) } };
   };
   return {
