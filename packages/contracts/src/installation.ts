@@ -33,7 +33,7 @@ const zKeyringIdentity = z.object({
   created_ms: int().optional(),
   /** The versions of the pillars key, oldest first. One that may no longer decrypt has no fingerprint. */
   keys: z.array(zKeyIdentity),
-  /** Identifies each destruction of such a version that was undone, by the time at which it was ordered. */
+  /** Identifies each destruction of a version of any key that was undone, by the time at which it was ordered. */
   undone_destructions_ms: z.array(int()).optional(),
 });
 export type KeyringIdentity = z.infer<typeof zKeyringIdentity>;

@@ -16,7 +16,7 @@ const zKeyChange = z.strictObject({
   at_ms: int({ min: 0 }),
   /**
    * `min-version` stops older versions from decrypting. `destroy` schedules a version to be erased at `erase_after_ms`,
-   * `undestroy` cancels that, and `erase` records that the version is gone.
+   * or postpones that time if it is repeated. `undestroy` cancels it, and `erase` records that the version is gone.
    */
   op: z.enum(['min-version', 'destroy', 'undestroy', 'erase']),
   version: int({ min: 1 }),
@@ -43,7 +43,7 @@ function replayChanges(changes: readonly KeyChange[]): KeyVersionRestrictions {
     if (op === 'min-version') minVersion = version;
     else if (op === 'destroy')
       destructions.set(version, {
-        destroyedAtMs: at_ms,
+        destroyedAtMs: destruction?.destroyedAtMs ?? at_ms,
         eraseAfterMs: erase_after_ms ?? at_ms,
         isErased: false,
       });

@@ -64,6 +64,12 @@ export type Keyring = KekProvider & {
    * @throws like `setMinVersion`
    */
   undestroy(version: number): Promise<KeyVersion>;
+  /**
+   * Restarts, at `sinceMs`, the undo period of each earlier destruction. Repeating the call changes nothing.
+   * @returns the versions whose erasure was postponed
+   * @throws ColonnadeError `conflict`, `unavailable`
+   */
+  restartUndoPeriods(sinceMs: number, undoMs: number): Promise<readonly KeyVersion[]>;
   /** Whether a version is permanently gone. One that is due may still be kept: see `eraseDue`. */
   isErased(version: number): boolean;
   /** Identifies each destruction that was undone, by the time at which it was ordered. */
@@ -139,17 +145,20 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
   const listVersions = (): KeyVersion[] =>
     toKeyVersions(files(), log.rules(), useCounter, getEffectiveNowMs());
   const findVersion = (version: number) => listVersions().find((candidate) => candidate.version === version);
-  const applyDecision = async (decision: KeyVersionChange): Promise<KeyVersion> => {
-    await refresh();
-    const activeVersion = findActiveVersion(files(), getEffectiveNowMs())?.version ?? 0;
-    const status = { state: findVersion(decision.version)?.state, activeVersion, nowMs: nowMs() };
-    assertSafeKeyVersionChange(decision, log.rules(), status);
+  const appendDecision = async (decision: KeyVersionChange): Promise<KeyVersion> => {
     if (!(await log.append(decision, nowMs())))
       throw new ColonnadeError(
         'conflict',
         `another request changed the key ${name} at the same time: check its versions and try again`,
       );
     return findVersion(decision.version) as KeyVersion;
+  };
+  const applyDecision = async (decision: KeyVersionChange): Promise<KeyVersion> => {
+    await refresh();
+    const activeVersion = findActiveVersion(files(), getEffectiveNowMs())?.version ?? 0;
+    const status = { state: findVersion(decision.version)?.state, activeVersion, nowMs: nowMs() };
+    assertSafeKeyVersionChange(decision, log.rules(), status);
+    return await appendDecision(decision);
   };
   const isRotating = (noticeMs: number): boolean => {
     if (noticeMs > 0) return hasPendingVersion(files(), nowMs(), maxPendingMs + MAX_ROTATION_NOTICE_MS);
@@ -218,6 +227,16 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
       void (await applyDecision({ op: 'min-version', version, erase_after_ms: null })),
     destroy: (version, undoMs) => applyDecision({ op: 'destroy', version, erase_after_ms: nowMs() + undoMs }),
     undestroy: (version) => applyDecision({ op: 'undestroy', version, erase_after_ms: null }),
+    async restartUndoPeriods(sinceMs, undoMs) {
+      const postponed: KeyVersion[] = [];
+      for (const { version } of files()) {
+        const destruction = log.rules().destructions.get(version);
+        if (destruction === undefined || destruction.isErased) continue;
+        if (destruction.destroyedAtMs >= sinceMs || destruction.eraseAfterMs >= sinceMs + undoMs) continue;
+        postponed.push(await appendDecision({ op: 'destroy', version, erase_after_ms: sinceMs + undoMs }));
+      }
+      return postponed;
+    },
     isErased: (version) => log.rules().destructions.get(version)?.isErased === true,
     undoneDestructionsMs: () => log.rules().undoneDestructionsMs,
     async eraseDue(record = (_, erase) => erase(), isUndone) {

@@ -55,6 +55,8 @@ type Deps = {
   mac: Mac;
   keys: KekProvider;
   keyring: Keyring | undefined;
+  /** The pillars key's keyring and all others. */
+  keyrings: readonly Keyring[];
   /** The name of the only key, if there is no keyring. */
   fixedKid: string;
 };
@@ -63,7 +65,7 @@ type Deps = {
  * Opens the installation's identity. The ID is derived from a key that every release has created, so a backup from
  * before there were IDs gives the same one.
  */
-export async function openInstallation({ shared, mac, keys, keyring, fixedKid }: Deps) {
+export async function openInstallation({ shared, mac, keys, keyring, keyrings, fixedKid }: Deps) {
   const id =
     (await shared.read(FILE, zInstallationFile))?.id ?? mac(Buffer.from(FORMAT).toString('hex')).slice(0, 32);
   const listKids = () => keyring?.versions().map(({ kid }) => kid) ?? (keys.find(fixedKid) ? [fixedKid] : []);
@@ -108,7 +110,7 @@ export async function openInstallation({ shared, mac, keys, keyring, fixedKid }:
         ...describe(listKids()),
         has_store: hasStore,
         created_ms: keyring?.versions()[0]?.created_at_ms,
-        undone_destructions_ms: keyring && [...keyring.undoneDestructionsMs()],
+        undone_destructions_ms: keyring && keyrings.flatMap((key) => key.undoneDestructionsMs()),
       };
     }),
   ];

@@ -70,6 +70,11 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       logger.info({ key: name, version }, 'minimum key version set: older versions are barred'),
     keyDestroyed: ({ kid, erase_after_ms }: KeyVersion) =>
       logger.warn({ kid, eraseAfter: new Date(erase_after_ms ?? 0).toISOString() }, 'key destroyed'),
+    keyErasurePostponed: ({ kid, erase_after_ms }: KeyVersion) =>
+      logger.warn(
+        { kid, eraseAfter: new Date(erase_after_ms ?? 0).toISOString() },
+        'the state folder is new, as after a restore, so the erasure of a destroyed key is postponed',
+      ),
     keyUndestroyed: ({ kid }: KeyVersion) => logger.info({ kid }, 'destroyed key restored'),
     keyErased: ({ kid }: KeyVersion) => logger.warn({ kid }, 'key erased'),
     keysUsed(versions: readonly KeyVersion[], warnAt: number) {

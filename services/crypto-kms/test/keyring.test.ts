@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
+import { createSecretKey, randomBytes } from 'node:crypto';
+import { cp, readFile, rm, stat } from 'node:fs/promises';
+import path from 'node:path';
 import { after, before, type TestContext, test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
 import {
@@ -13,9 +15,11 @@ import {
   kmsRotateKey,
   kmsSeal,
   kmsSetMinVersion,
+  kmsUndestroyKey,
   rootTarget,
   zEnc,
 } from '@colonnade/contracts';
+import { createFolderState, openKeyring, toRootKey } from '@colonnade/keyring';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { decodeProtectedHeader } from 'jose';
 import { assertRejectsWithCode, call, type PreparedKms, prepareKms } from './support.ts';
@@ -161,6 +165,40 @@ test('rotates old keys and erases destroyed ones automatically, and audits both 
       records.filter((record) => record === `key.rotate pillars ${stage}`).length >= 2,
       String(records),
     );
+});
+
+test('a restore restarts the undo period of a destroyed version, but a restart does not', async () => {
+  const original = path.join(kms.dir, 'original');
+  const restored = path.join(kms.dir, 'restored');
+  const rootKey = createSecretKey(ROOT.KMS_ROOT_KEY_B64, 'base64');
+  const options = { name: 'pillars', root: toRootKey(rootKey), prepublishMs: 0 };
+  const keyring = await openKeyring({ ...options, state: createFolderState(original) });
+  await keyring.rotate();
+  await keyring.setMinVersion(2);
+  await keyring.destroy(1, 0);
+  const startAndWaitForErasure = async (dir: string) => {
+    await using _service = await kms.start({ ...ROOT, PILLARS_KEK_B64: undefined, KMS_STATE_DIR: dir });
+    const file = path.join(dir, 'keyring/pillars/v000001.json');
+    const [before] = keyring.versions();
+    return await waitFor('the erasure or its postponement', async () => {
+      if ((await readFile(file, 'utf8')).includes('"sealed":null')) return 'erased';
+      const [version] = await listVersions();
+      assert.equal(version?.destroyed_at_ms, before?.destroyed_at_ms);
+      return version?.erase_after_ms === before?.erase_after_ms ? undefined : 'postponed';
+    });
+  };
+  // File times are coarser than the clock.
+  await waitFor('a copy that is newer than the destruction', async () => {
+    await rm(restored, { recursive: true, force: true });
+    await cp(original, restored, { recursive: true, preserveTimestamps: true });
+    return (await stat(restored)).birthtimeMs > (keyring.versions()[0]?.destroyed_at_ms ?? 0) + 1;
+  });
+
+  assert.equal(await startAndWaitForErasure(original), 'erased');
+  assert.equal(await startAndWaitForErasure(restored), 'postponed');
+  await using _service = await kms.start({ ...ROOT, PILLARS_KEK_B64: undefined, KMS_STATE_DIR: restored });
+  const undo = await kms.withAdminGrant(kmsUndestroyKey, { name: 'pillars', version: 1 });
+  assert.equal((await api.request(kmsUndestroyKey, undo, call())).version.state, 'retired');
 });
 
 test('warns at startup if the prepublish delay is too short', async () => {

@@ -174,47 +174,50 @@ test('an import replaces a lost store, and START_OVER a lost keyring', async () 
   assert.equal(await findProblem(), undefined);
 });
 
-test('an outdated keyring keeps a version whose destruction was undone, but erases the others', async () => {
-  const kmsEnv = { PILLARS_KEK_B64: '', KMS_KEY_PREPUBLISH_S: '1' };
-  await using world = await startApiWorld({ kmsEnv });
-  const post = (action: string, version?: number) =>
-    attempt(world.admin, 'POST', `/keys/pillars/${action}`, version && { version });
-  for (const version of [2, 3]) {
-    assert.equal(await post('rotate'), 201);
-    await eventually('the new version', async () => (await post('min-version', version)) === 200);
-  }
-  const folder = path.join(world.dir, 'kms');
-  const snapshot = path.join(world.dir, 'snapshot');
-  for (const version of [1, 2]) assert.equal(await post('destroy', version), 200);
-  await world.kms.kill('SIGTERM');
-  await cp(folder, snapshot, { recursive: true });
-  await world.kms.restart();
-  assert.equal(await post('undestroy', 1), 200);
-  const reader = await world.bus.connectAs('hook-runner');
-  await eventually(
-    'the mark',
-    async () => (await reader.readInstallationMark())?.undone_destructions_ms?.length,
-  );
-
-  await world.kms.kill('SIGTERM');
-  await rm(folder, { recursive: true });
-  await rename(snapshot, folder);
-  // A week passes.
-  const changes = path.join(folder, 'keyring/pillars.changes');
-  for (const name of await readdir(changes)) {
-    const text = await readFile(path.join(changes, name), 'utf8');
-    await writeFile(path.join(changes, name), text.replace(/(?<="erase_after_ms":)\d+/u, '1'));
-  }
-  await world.kms.restart();
-  const isErased = async (version: number) =>
-    (await readFile(path.join(folder, `keyring/pillars/v00000${version}.json`), 'utf8')).includes(
-      '"sealed":null',
+for (const key of ['pillars', 'identity'])
+  test(`an outdated keyring keeps a version of ${key} whose destruction was undone, but erases the others`, async () => {
+    const kmsEnv = { PILLARS_KEK_B64: '', KMS_KEY_PREPUBLISH_S: '1' };
+    await using world = await startApiWorld({ kmsEnv });
+    const post = (action: string, version?: number) =>
+      attempt(world.admin, 'POST', `/keys/${key}/${action}`, version && { version });
+    for (const version of [2, 3]) {
+      assert.equal(await post('rotate'), 201);
+      await eventually('the new version', async () => (await post('min-version', version)) === 200);
+    }
+    const folder = path.join(world.dir, 'kms');
+    const snapshot = path.join(world.dir, 'snapshot');
+    for (const version of [1, 2]) assert.equal(await post('destroy', version), 200);
+    await world.kms.kill('SIGTERM');
+    // Like a disk snapshot, this keeps the folder's age. A copy would restart the undo period.
+    await rename(folder, snapshot);
+    await cp(snapshot, folder, { recursive: true });
+    await world.kms.restart();
+    assert.equal(await post('undestroy', 1), 200);
+    const reader = await world.bus.connectAs('hook-runner');
+    await eventually(
+      'the mark',
+      async () => (await reader.readInstallationMark())?.undone_destructions_ms?.length,
     );
-  // Versions are erased in order.
-  await eventually('the erasure', () => isErased(2));
-  assert.equal(await isErased(1), false);
-  assert.equal(await post('undestroy', 1), 200);
-});
+
+    await world.kms.kill('SIGTERM');
+    await rm(folder, { recursive: true });
+    await rename(snapshot, folder);
+    // A week passes.
+    const changes = path.join(folder, `keyring/${key}.changes`);
+    for (const name of await readdir(changes)) {
+      const text = await readFile(path.join(changes, name), 'utf8');
+      await writeFile(path.join(changes, name), text.replace(/(?<="erase_after_ms":)\d+/u, '1'));
+    }
+    await world.kms.restart();
+    const isErased = async (version: number) =>
+      (await readFile(path.join(folder, `keyring/${key}/v00000${version}.json`), 'utf8')).includes(
+        '"sealed":null',
+      );
+    // Versions are erased in order.
+    await eventually('the erasure', () => isErased(2));
+    assert.equal(await isErased(1), false);
+    assert.equal(await post('undestroy', 1), 200);
+  });
 
 test('after START_OVER, health lists unreadable secrets until they are replaced or deleted', async () => {
   await using world = await startApiWorld({ kmsEnv: { PILLARS_KEK_B64: '' } });

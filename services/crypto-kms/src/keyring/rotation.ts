@@ -23,6 +23,8 @@ export type RotationOptions = {
   isForeign?: () => Promise<boolean>;
   /** See `Keyring.eraseDue`. */
   isDestructionUndone?: (destroyedAtMs: number) => Promise<boolean>;
+  /** Runs before anything is erased. See `Keyring.restartUndoPeriods`. */
+  postponeErasures?: () => Promise<void>;
   /** Audits each action. An action that can't be audited doesn't run. */
   record: KeyActionAuditor;
   onRotated: (version: KeyVersion) => void;
@@ -47,6 +49,7 @@ export async function maintainKey(options: RotationOptions): Promise<void> {
   try {
     if (await keyring.refresh()) onRefreshed(keyring.versions());
     onUsed(keyring.versions());
+    await options.postponeErasures?.();
     const nowMs = options.dateGuard.trustedNowMs();
     const erased =
       nowMs === undefined

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
@@ -40,6 +40,15 @@ export async function openConfiguredState(
   }
   const { state, listFiles } = openStateFolderWithCopies(stateDir, roots.root);
   return { shared: state, usedGrants: openFolderUsedGrantTracker(stateDir), listFiles };
+}
+
+/**
+ * Returns the time of the last restore, or of this host's first start. Every restore creates the state folder, even if
+ * the state is in a stream, and no copy can preserve its birth time. It is 0 if the file system doesn't record it.
+ */
+export function readFolderCreatedMs({ stateDir }: KmsConfig): number {
+  // A folder that was created under a later date must not put off erasures until then.
+  return Math.min(Math.floor(statSync(stateDir).birthtimeMs), Date.now());
 }
 
 /**
