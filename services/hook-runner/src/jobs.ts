@@ -5,6 +5,7 @@ import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { Job, JobTable } from '@colonnade/service-kit/jobs';
 import type { HookRunnerConfig } from './config.ts';
 import { consumeEvents, type HookEventSource, recordMinionsTouchedByEvents } from './consume-events.ts';
+import { watchExpiredEvents } from './expired-events.ts';
 import { mayTouchMinions } from './generation/compile.ts';
 import { publishGenerationEnd } from './generation/publish-generation-end.ts';
 import { INITIAL_RETRY_MS } from './generation/retry-delays.ts';
@@ -99,9 +100,16 @@ export function leaderJobs(deps: LeaderJobDeps) {
     source: HookEventSource,
     executor = { runner, getConcurrency: () => config.concurrency },
   ): Job =>
-    consumerJob((intake) =>
-      consumeEvents(bus, source, executor.runner, executor.getConcurrency, telemetry, { intake, hooks }),
-    );
+    consumerJob(async (intake) => {
+      const { consumer } = source;
+      const watched = await watchExpiredEvents(bus, consumer, (count) =>
+        telemetry.eventsExpired(consumer.stream, count),
+      );
+      await consumeEvents(watched, source, executor.runner, executor.getConcurrency, telemetry, {
+        intake,
+        hooks,
+      });
+    });
   const catchUp = () => recordTouched([{ kind: 'all', cause: 'changes that the state folder missed' }]);
   const recordIfMinionsTouched = async (touched: readonly TouchedTarget[]) => {
     const targets = touched.map(({ cause, isVolatile, ...target }) => target);

@@ -4,6 +4,7 @@ import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { affectedMinionsConsumer } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit/scheduling';
+import { advanceSeenSeq, countExpiredEvents } from './expired-events.ts';
 
 const FILE = '.position';
 const RETRY_MS = 1000;
@@ -46,10 +47,9 @@ export async function watchMissedChanges(
   return {
     consume(consumer, options, stop) {
       const handle: typeof options.handle = async (batch, ...rest) => {
+        if ((await countExpiredEvents(bus, consumer, seenSeq, batch)) > 0) onMissed();
         const verdicts = await options.handle(batch, ...rest);
-        // A first delivery with a lower number comes from a new stream.
-        const floor = batch.some(({ tries }) => tries === 1) ? 0 : seenSeq;
-        await save(Math.max(floor, ...batch.map(({ seq }) => seq)));
+        await save(advanceSeenSeq(seenSeq, batch));
         return verdicts;
       };
       return bus.consume(consumer, { ...options, handle }, stop);

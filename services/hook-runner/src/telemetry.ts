@@ -296,6 +296,12 @@ function createServiceTelemetry(logger: Logger, metrics: Metrics) {
         .recordDrops(1, `the event ${seq} is unreadable, so its hooks did not run`);
       logger.error({ seq, err: error }, 'skipping an unreadable event');
     },
+    eventsExpired(stream: string, count: number) {
+      metrics
+        .flow('reader', 'hook-runner')
+        .recordDrops(count, `they expired or were removed from ${stream} before their hooks ran`);
+      logger.error({ stream, count }, 'events expired or were removed before their hooks ran');
+    },
     eventFailed(error: ColonnadeError, attempt: number) {
       failures.inc({ code: error.code });
       logger.error({ code: error.code, attempt, err: error }, 'event failed and will be retried');

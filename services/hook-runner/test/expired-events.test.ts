@@ -1,0 +1,107 @@
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { affectedMinionsConsumer, EVENTS_STREAM, hooksConsumer } from '@colonnade/contracts';
+import { eventually } from '@colonnade/test-support/eventually';
+import { type PreparedRunner, prepareRunner } from '@colonnade/test-support/hook-runner/harness';
+import { recordMinionsTouchedByEvents } from '../src/consume-events.ts';
+import { watchMissedChanges } from '../src/missed-changes.ts';
+
+const MESSAGE = 'events expired or were removed before their hooks ran';
+
+async function prepareEvents(prepared: PreparedRunner) {
+  const bus = await prepared.bus.connectAs('hook-runner');
+  const publish = () => prepared.publish('estate.imported', '/import', { scopes: ['base'] });
+  return {
+    bus,
+    publish,
+    async publishAndWait(consumer = hooksConsumer): Promise<void> {
+      const { clock } = await publish();
+      await eventually(
+        'the acknowledgement',
+        async () => (await bus.readConsumerState(consumer)).ackedSeq === Number(clock),
+      );
+    },
+    /** Has the same effect as a jump ahead of NATS's clock. */
+    async expire(): Promise<void> {
+      const observer = await prepared.bus.connectObserver();
+      const request = (action: string, body?: object) =>
+        observer.request(`$JS.API.STREAM.${action}.${EVENTS_STREAM}`, JSON.stringify(body));
+      const { config } = (await request('INFO')).json<{ config: object }>();
+      await request('UPDATE', { ...config, max_age: 100_000_000, duplicate_window: 100_000_000 });
+      await eventually(
+        'the expiry',
+        async () => (await bus.readConsumerState(hooksConsumer)).stream.messages === 0,
+      );
+      await request('UPDATE', config);
+      await observer.close();
+    },
+    listReportedCounts: () => prepared.findLogEntries(MESSAGE).map(({ count }) => count),
+  };
+}
+
+test('reports the events that expired while hook-runner was stopped, but not those that it had handled', async () => {
+  await using prepared = await prepareRunner();
+  const events = await prepareEvents(prepared);
+  for (let round = 0; round < 2; round += 1) {
+    await events.expire();
+    await using _runner = await prepared.start();
+    await events.publishAndWait();
+  }
+  assert.deepEqual(events.listReportedCounts(), []);
+
+  await events.publish();
+  await events.expire();
+  await using _runner = await prepared.start();
+  await eventually('the report', () => events.listReportedCounts().length > 0);
+  await events.publishAndWait();
+  assert.equal(events.listReportedCounts().length, 1);
+});
+
+test('reports the events that expired behind a slow hook', async () => {
+  await using prepared = await prepareRunner();
+  const events = await prepareEvents(prepared);
+  const gate = path.join(prepared.dir, 'gate');
+  await prepared.addHook(
+    'pillar-changed',
+    '10-slow',
+    `echo began >> $OUT; until [ -e ${gate} ]; do sleep 0.1; done`,
+  );
+  await using _runner = await prepared.start();
+  await events.publish();
+  await eventually('the hook', async () => (await prepared.readOutput()).length > 0);
+  for (let count = 0; count < hooksConsumer.maxAckPending + 10; count += 1) await events.publish();
+  await events.expire();
+  await writeFile(gate, '');
+  await events.publish();
+  await eventually('the report', () => events.listReportedCounts().length > 0);
+});
+
+test('a running generator catches up on changes that expired before it read them', async (t) => {
+  await using prepared = await prepareRunner();
+  const events = await prepareEvents(prepared);
+  const onMissed = t.mock.fn();
+  const ignore = () => {};
+  const watched = await watchMissedChanges(events.bus, prepared.dir, onMissed, t.signal);
+  const readNextEvent = async () => {
+    const stop = new AbortController();
+    const reading = recordMinionsTouchedByEvents(
+      watched,
+      ignore,
+      ignore,
+      { eventFailed: ignore },
+      stop.signal,
+    );
+    await events.publishAndWait(affectedMinionsConsumer).finally(() => stop.abort());
+    await reading;
+  };
+  await readNextEvent();
+  await events.expire();
+  await readNextEvent();
+  assert.equal(onMissed.mock.callCount(), 0);
+  await events.publish();
+  await events.expire();
+  await readNextEvent();
+  assert.equal(onMissed.mock.callCount(), 1);
+});
