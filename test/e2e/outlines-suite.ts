@@ -330,7 +330,7 @@ export function testOutlines(getEnv: () => Promise<Record<string, string>>): voi
   });
 
   test('a new minion gets its own certificate on its first request, and it is deleted with the minion', async () => {
-    await world.api.call('POST', '/authorities', { name: 'internal', hosts: ['m1/*', 'm2/*'] });
+    await world.api.call('POST', '/authorities', { name: 'internal', hosts: ['m*/*'] });
     const { pid } = await create(ROOT, 'tls', '!generate {type: certificate, per: minion, ca: internal}');
     const { tls } = await fetchPillar('new-1.example');
     assert.equal(new X509Certificate(tls.cert).subjectAltName, 'DNS:new-1.example');

@@ -31,6 +31,8 @@ test('gives advice only when it applies to the error', () => {
     }) ?? '',
     /pillar list --minion/u,
   );
+  assert.match(getApiAdvice('master create', 'already_exists') ?? '', /^change the existing one/u);
+  assert.match(getApiAdvice('ca create', 'already_exists') ?? '', /^choose another name/u);
   assert.equal(getApiAdvice('pillar set', 'misconfigured'), undefined);
   assert.equal(getApiAdvice('pillar get', 'not_found', missingRecordErrorOptions('version')), undefined);
   assert.match(getApiAdvice('pillar get', 'not_found', MISSING_COLLECTION) ?? '', /collection list$/u);

@@ -86,7 +86,12 @@ const ADVICE_BY_CODE: Readonly<Record<ErrorCode, Advice>> = {
       ? '"colonnade service list" shows all services'
       : '"colonnade minion list" shows all minions',
   unknown_master: '"colonnade master list" shows all masters',
-  already_exists: ifFromApi('change the existing one, or choose another name'),
+  already_exists(_, { isFromApi, command }) {
+    if (!isFromApi) return undefined;
+    return command === 'ca create'
+      ? 'choose another name, because a CA cannot be changed; "colonnade ca list" shows what it may sign'
+      : 'change the existing one, or choose another name';
+  },
   conflict: undefined,
   precondition_required: undefined,
   precondition_failed: 'it has changed since it was read: review it, then run the command again',

@@ -938,3 +938,11 @@ describe('the audit records of an apply', () => {
     assert.equal(record.annotations?.['colonnade/reason'], 'Testing');
   });
 });
+
+test('a CA may name only masters that exist, unless it uses a pattern', async () => {
+  const create = (hosts: string[]) => send('POST', '/authorities', { name: 'typo', hosts });
+  const refusal = await create(['east/*', 'eats/*']);
+  assertProblem(refusal, 422, 'unknown_master');
+  assert.match(String(toPlainBody(refusal).detail), /^hosts: the master of entry 2 /u);
+  expectOk(await create(['east/*', 'north-*/*', '_services/shop']));
+});

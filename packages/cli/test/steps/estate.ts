@@ -306,7 +306,7 @@ export const ESTATE_STEPS: readonly CliStep[] = [
   { command: 'key undestroy', args: () => ['pillars', '1'], code: 5, output: /not destroyed/, json: 'none' },
   {
     command: 'ca create',
-    args: (context) => [context.uniqueName('ca'), '--hosts', 'salt/*.example', '--names', '*.svc.example'],
+    args: (context) => [context.uniqueName('ca'), '--hosts', '*/*.example', '--names', '*.svc.example'],
     output: /Created CA/,
   },
   { command: 'ca list', args: () => [], output: /NAME +STATE[\s\S]*-ca +steady/, readOnly: true },

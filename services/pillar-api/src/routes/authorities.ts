@@ -1,4 +1,4 @@
-import { type CertificateAuthority, ColonnadeError, toIsoTime } from '@colonnade/contracts';
+import { type CertificateAuthority, ColonnadeError, isServiceMember, toIsoTime } from '@colonnade/contracts';
 import {
   findScopesUsingAuthority,
   requestPassForAuthority,
@@ -22,6 +22,7 @@ export function authorityRoutes(deps: RouteDeps): readonly Route[] {
             field: 'hosts',
           },
         );
+      await requireMasters(deps, hosts);
       const created = await kms.createAuthority(principal, { name, hosts, names }, call);
       await requestPassForAuthority(deps, name);
       return { body: toAuthorityView(created) };
@@ -45,6 +46,20 @@ export function authorityRoutes(deps: RouteDeps): readonly Route[] {
       return { body: toAuthorityView(await rotateAuthority(deps, principal, { name, step }, call)) };
     }),
   ];
+}
+
+/** A CA can't be changed or deleted, so a mistyped master would leave it useless. */
+async function requireMasters({ estate }: RouteDeps, hosts: readonly string[]): Promise<void> {
+  for (const [index, host] of hosts.entries()) {
+    const [master = ''] = host.split('/');
+    if (master.includes('*') || isServiceMember({ master })) continue;
+    if ((await estate.store.getMaster(master)) !== undefined) continue;
+    throw new ColonnadeError(
+      'unknown_master',
+      `hosts: the master of entry ${index + 1} does not exist; correct its name, or create the master first`,
+      { field: 'hosts' },
+    );
+  }
 }
 
 function toAuthorityView({ name, hosts, names, state, bundle, expires_at_ms }: CertificateAuthority) {
