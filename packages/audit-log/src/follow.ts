@@ -56,8 +56,8 @@ async function readLastLines(
   matches: (line: string) => boolean,
 ): Promise<string[]> {
   let lines: string[] = [];
-  for await (const line of reader?.readEarlierLines() ?? [])
-    if (matches(line) && lines.push(line) === count) break;
+  for await (const { text } of reader?.earlierLines ?? [])
+    if (matches(text) && lines.push(text) === count) break;
   lines.reverse();
   for (const { log } of (await listLogSegments(logPath)).toReversed()) {
     if (lines.length === count) break;
@@ -75,16 +75,18 @@ async function readLastLines(
   return lines;
 }
 
+type Line = { start: number; text: string };
+
 type LogReader = {
   inode: number;
-  /** Yields the lines that were complete when the file was opened, newest first. */
-  readEarlierLines(): AsyncGenerator<string>;
+  /** The lines that were complete when the file was opened, newest first. */
+  earlierLines: AsyncIterable<Line>;
   readNewLines(): AsyncGenerator<string>;
   close(): Promise<void>;
 };
 
 /** @param from the offset to start at; defaults to the end of the last complete line */
-async function openLog(logPath: string, from?: number): Promise<LogReader | undefined> {
+async function openLog(logPath: string, from?: 0): Promise<LogReader | undefined> {
   const handle = await open(logPath, 'r').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
     throw error;
@@ -93,12 +95,12 @@ async function openLog(logPath: string, from?: number): Promise<LogReader | unde
   await using onFailure = new AsyncDisposableStack();
   onFailure.use(handle);
   const { ino: inode, size } = await handle.stat();
-  const end = from ?? (await findLastLineEnd(handle, size));
+  const earlierLines = readLinesBackward(handle, from ?? size);
+  let position = (await earlierLines.next()).value?.start ?? 0;
   onFailure.move();
-  let position = end;
   return {
     inode,
-    readEarlierLines: () => readLinesBackward(handle, end),
+    earlierLines,
     async *readNewLines() {
       const { size: currentSize } = await handle.stat();
       // The writer has truncated lines that were not in the journal yet.
@@ -121,32 +123,20 @@ async function openLog(logPath: string, from?: number): Promise<LogReader | unde
   };
 }
 
-/** @param end the offset after a newline */
-async function* readLinesBackward(handle: FileHandle, end: number): AsyncGenerator<string> {
+/** Yields the lines, newest first. The first one is what follows the last newline, so it is empty or unfinished. */
+async function* readLinesBackward(handle: FileHandle, size: number): AsyncGenerator<Line, undefined> {
   const laterChunks: Buffer[] = [];
-  const takeLine = (start: Buffer) => Buffer.concat([start, ...laterChunks.splice(0)]).toString('utf8');
-  for (let offset = end - 1; offset > 0;) {
+  const takeText = (head: Buffer) => Buffer.concat([head, ...laterChunks.splice(0)]).toString('utf8');
+  for (let offset = size; offset > 0;) {
     const length = Math.min(CHUNK_BYTES, offset);
     offset -= length;
     const { bytesRead, buffer } = await handle.read(Buffer.alloc(length), 0, length, offset);
     let chunk = buffer.subarray(0, bytesRead);
     for (let index = chunk.lastIndexOf(NEWLINE); index >= 0; index = chunk.lastIndexOf(NEWLINE)) {
-      yield takeLine(chunk.subarray(index + 1));
+      yield { start: offset + index + 1, text: takeText(chunk.subarray(index + 1)) };
       chunk = chunk.subarray(0, index);
     }
     laterChunks.unshift(chunk);
   }
-  if (end > 0) yield takeLine(Buffer.alloc(0));
-}
-
-async function findLastLineEnd(handle: FileHandle, size: number): Promise<number> {
-  const buffer = Buffer.alloc(CHUNK_BYTES);
-  for (let end = size; end > 0;) {
-    const start = Math.max(0, end - CHUNK_BYTES);
-    const { bytesRead } = await handle.read(buffer, 0, end - start, start);
-    const newlineIndex = buffer.subarray(0, bytesRead).lastIndexOf(NEWLINE);
-    if (newlineIndex >= 0) return start + newlineIndex + 1;
-    end = start;
-  }
-  return 0;
+  yield { start: 0, text: takeText(Buffer.alloc(0)) };
 }
