@@ -1,7 +1,6 @@
 export { checkTaskTransition, isEndState, isLiveTask } from '@colonnade/contracts/basics';
 export { type ArchiveTable, TargetLockedError } from './copy/archive.ts';
 export {
-  type CopyOptions,
   type CopyReport,
   copyStore,
   type ListRowsToResend,

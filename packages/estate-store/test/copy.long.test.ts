@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { open as openFile } from 'node:fs/promises';
 import path from 'node:path';
-import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
+import { after, afterEach, before, beforeEach, describe, type TestContext, test } from 'node:test';
 import type { ErrorCode } from '@colonnade/contracts';
 import {
   copyStore,
@@ -13,6 +13,7 @@ import {
   parseMasterHosts,
   snapshotStore,
 } from '@colonnade/estate-store';
+import { attachProgressDisplay } from '@colonnade/service-kit/progress';
 import {
   skipWithoutMongo,
   skipWithoutMongod,
@@ -22,7 +23,7 @@ import {
 import { startReplicaSet } from '@colonnade/test-support/replica-set';
 import { type TempDir, tempDir } from '@colonnade/test-support/temp';
 import { parseValue } from '@colonnade/value';
-import { MongoClient } from 'mongodb';
+import { Collection, FindCursor, MongoClient } from 'mongodb';
 
 const VALUES = [
   '1',
@@ -39,6 +40,24 @@ const VALUES = [
 ];
 const withoutMongod = await skipWithoutMongod();
 const FULL_PAGE = { after: undefined, limit: 500 };
+
+/** Pauses the next copy to or from MongoDB for `work`, when it reaches a table. */
+function runDuringCopy(t: TestContext, table: string, work: () => Promise<unknown>): void {
+  let hasRun = false;
+  const intercept = <K extends string>(prototype: Record<K, (...args: never[]) => unknown>, method: K) => {
+    const original = prototype[method];
+    const replacement = async function (this: { namespace: unknown }, ...args: never[]) {
+      if (!hasRun && String(this.namespace).endsWith(table)) {
+        hasRun = true;
+        await work();
+      }
+      return await original.apply(this, args);
+    };
+    t.mock.method(prototype as Record<string, typeof replacement>, method as string, replacement);
+  };
+  intercept(Collection.prototype, 'insertMany');
+  intercept(FindCursor.prototype, 'hasNext');
+}
 
 const assertRefused = (promise: Promise<unknown>, code: ErrorCode, message: RegExp) =>
   assert.rejects(promise, (error: { code?: unknown; message: string }) => {
@@ -356,16 +375,12 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
   });
 
   for (const kind of ['sqlite', 'mongodb'] as const) {
-    test(`a write to ${kind} during the copy makes it fail, and leaves no estate`, async () => {
+    test(`a write to ${kind} during the copy makes it fail, and leaves no estate`, async (t) => {
       const source = await createSeededEstate(kind === 'sqlite' ? newSqliteLocation() : newMongoLocation());
       await using store = await open(source);
-      let pendingWrite: Promise<unknown> | undefined;
-      const onProgress = async () => {
-        pendingWrite ??= write(store, createPillar('late'));
-        await pendingWrite;
-      };
+      runDuringCopy(t, 'collections', () => write(store, createPillar('late')));
       const target = kind === 'sqlite' ? newMongoLocation() : newSqliteLocation();
-      await assertRefused(copyStore(source, target, { onProgress }), 'conflict', /changed during the copy/u);
+      await assertRefused(copyStore(source, target), 'conflict', /changed during the copy/u);
       assert.ok(await copyStore(source, target), 'and may be done again');
       await using copy = await open(target);
       assert.deepEqual(await dump(copy), await dump(store));
@@ -373,26 +388,14 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
   }
 
   for (const kind of ['sqlite', 'mongodb'] as const) {
-    test(`detects changes to ${kind} that make no tick: a value rewrapped after the comparison, or a closed key`, async () => {
+    test(`detects changes to ${kind} that make no tick: a value rewrapped after the comparison, or a closed key`, async (t) => {
       const source = await createSeededEstate(kind === 'sqlite' ? newSqliteLocation() : newMongoLocation());
       await using store = await open(source);
-      let pendingChange: Promise<unknown> | undefined;
-      const onProgress = async () => {
-        pendingChange ??= store.writeRewrap({ ...REWRAP, rewrapped: 4 });
-        await pendingChange;
-      };
+      runDuringCopy(t, 'versions', () => store.writeRewrap({ ...REWRAP, rewrapped: 4 }));
       const target = kind === 'sqlite' ? newMongoLocation() : newSqliteLocation();
-      await assertRefused(copyStore(source, target, { onProgress }), 'conflict', /changed during the copy/u);
-      pendingChange = undefined;
-      const closeKeys = async () => {
-        pendingChange ??= store.closeKids(['k1', 'k3']);
-        await pendingChange;
-      };
-      await assertRefused(
-        copyStore(source, target, { onProgress: closeKeys }),
-        'conflict',
-        /changed during the copy/u,
-      );
+      await assertRefused(copyStore(source, target), 'conflict', /changed during the copy/u);
+      runDuringCopy(t, 'versions', () => store.closeKids(['k1', 'k3']));
+      await assertRefused(copyStore(source, target), 'conflict', /changed during the copy/u);
       assert.ok(await copyStore(source, target));
       await using copy = await open(target);
       assert.deepEqual(await copy.readClosedKids(), ['k1', 'k3']);
@@ -401,34 +404,34 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
     });
   }
 
-  test('does not finish a copy that differs from its source', async () => {
+  test('does not finish a copy that differs from its source', async (t) => {
     const source = await createSeededEstate(newSqliteLocation());
     const target = newMongoLocation();
     const auth =
       target.user === undefined ? {} : { auth: { username: target.user, password: target.password ?? '' } };
     await using client = new MongoClient(target.url, auth);
-    const onProgress = async (table: string) => {
-      if (table !== 'versions') return;
-      await client
-        .db(target.database)
-        .collection('pillars')
-        .updateOne({ pid: 'p3' }, { $set: { value: 1 } });
-    };
-    const copying = copyStore(source, target, { onProgress });
+    const pillars = client.db(target.database).collection('pillars');
+    runDuringCopy(t, 'versions', () => pillars.updateOne({ pid: 'p3' }, { $set: { value: 1 } }));
+    const copying = copyStore(source, target);
     await assertRefused(copying, 'conflict', /the copy differs from the original in the table pillars/u);
     await assertRefused(open(target), 'misconfigured', /did not finish/u);
   });
 
-  test('an interrupted copy is not an estate, and restarts from scratch', async () => {
+  test('an interrupted copy is not an estate, and restarts from scratch', async (t) => {
     const source = await createSeededEstate(newSqliteLocation());
-    const onProgress = (table: string) => {
-      if (table === 'versions') throw new Error('cut short');
-    };
+    const display = attachProgressDisplay({
+      setText(text) {
+        if (text?.startsWith('versions')) throw new Error('cut short');
+      },
+      setPaused() {},
+    });
+    t.after(() => display[Symbol.dispose]());
     const target = newMongoLocation();
-    await assert.rejects(copyStore(source, target, { onProgress }), /cut short/u);
+    await assert.rejects(copyStore(source, target), /cut short/u);
     await assertRefused(open(target), 'misconfigured', /did not finish/u);
     const file = newSqliteLocation();
-    await assert.rejects(copyStore(source, file, { onProgress }), /cut short/u);
+    await assert.rejects(copyStore(source, file), /cut short/u);
+    display[Symbol.dispose]();
     for (const location of [target, file]) {
       assert.ok(await copyStore(source, location));
       await using store = await open(location);
@@ -436,17 +439,16 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
     }
   });
 
-  test('a store that was opened on the empty database cannot write during a copy', async () => {
+  test('a store that was opened on the empty database cannot write during a copy', async (t) => {
     const source = await createSeededEstate(newSqliteLocation());
     const target = newMongoLocation();
     await using earlyStore = await openMongoStore(target);
-    let outcome: Promise<unknown> | undefined;
-    const onProgress = async () => {
-      outcome ??= write(earlyStore, createPillar('x')).catch((error: { code: string }) => error.code);
-      await outcome;
-    };
-    await copyStore(source, target, { onProgress });
-    assert.equal(await outcome, 'unavailable');
+    let outcome: unknown;
+    runDuringCopy(t, 'versions', async () => {
+      outcome = await write(earlyStore, createPillar('x')).catch((error: { code: string }) => error.code);
+    });
+    await copyStore(source, target);
+    assert.equal(outcome, 'unavailable');
     assert.ok((await write(earlyStore, createPillar('y'))).clock.tick > 1_000_000);
   });
 });
