@@ -188,9 +188,7 @@ for (const key of ['pillars', 'identity'])
     const snapshot = path.join(world.dir, 'snapshot');
     for (const version of [1, 2]) assert.equal(await post('destroy', version), 200);
     await world.kms.kill('SIGTERM');
-    // Like a disk snapshot, this keeps the folder's age. A copy would restart the undo period.
-    await rename(folder, snapshot);
-    await cp(snapshot, folder, { recursive: true });
+    await cp(folder, snapshot, { recursive: true });
     await world.kms.restart();
     assert.equal(await post('undestroy', 1), 200);
     const reader = await world.bus.connectAs('hook-runner');
@@ -200,8 +198,9 @@ for (const key of ['pillars', 'identity'])
     );
 
     await world.kms.kill('SIGTERM');
-    await rm(folder, { recursive: true });
-    await rename(snapshot, folder);
+    // Like a disk snapshot, this keeps the folder's age. A new folder would restart the undo period.
+    await rm(path.join(folder, 'keyring'), { recursive: true });
+    await cp(snapshot, folder, { recursive: true });
     // A week passes.
     const changes = path.join(folder, `keyring/${key}.changes`);
     for (const name of await readdir(changes)) {
