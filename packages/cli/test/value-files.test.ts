@@ -83,7 +83,15 @@ async function createFromYaml(text: string, ...extraArgs: string[]) {
 
 test('refuses a secret that YAML would truncate or respell', async () => {
   const wholeSecrets = ['#Xy12', 'ab #Xy12', '&Xy12 cd', '{a: ab,Xy12}', '0012_345', '1.10', 'no'];
-  const fields = ['!secret ab #Xy12', '!secret #Xy12', '{a: !secret ab,Xy12}', '!secret {value: 0012_345}'];
+  const fields = [
+    '!secret ab #Xy12',
+    '!secret #Xy12',
+    '{a: !secret ab,Xy12}',
+    '!secret {value: 0012_345}',
+    '[!secret ab,Xy12]',
+    '[!secret ab,]',
+    '{a: !secret ab,}',
+  ];
   for (const [text, ...args] of [
     ...wholeSecrets.map((text) => [text, '--secret']),
     ...fields.map((text) => [text]),
@@ -100,6 +108,8 @@ test('accepts comments that cannot be part of a secret, and warns about an empty
   for (const [text = '', ...args] of [
     ['port: 1 # note\npassword: !secret "ab #cd" # note'],
     ['# note\npassword: ab#cd\npin: "0012" # note\nport: 5432\nlist: [a,b]', '--secret'],
+    ['keys: [!secret a, !secret b,!secret "c,d",e, !secret f, plain]'],
+    ['db: {password: !secret ab,port: 5432}'],
     ['host: !ref db:host # note', '--secret'],
     ['password: !generate\n  type: password # note\n  length: 032', '--secret'],
   ])

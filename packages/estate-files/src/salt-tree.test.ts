@@ -157,7 +157,7 @@ test('tags, numeric keys and bytes produce an outline whose markers merge as lea
   const files = new Map([
     ['top.sls', "base:\n  '*': [a, b]\n"],
     ['a.sls', 'db: {host: {a: 1}, pin: !ref x}\npins: {80: one}\n"!odd": {"!key": 1}\n'],
-    ['b.sls', 'db:\n  host: !ref x\n  pin: !secret ab #cd\n  blob: !!binary /w==\n'],
+    ['b.sls', 'db:\n  host: !ref x\n  pin: !secret ab\n  blob: !!binary /w==\n'],
   ]);
   const converted = convertSaltTree(files, { master: 'salt', secrets: ['pins'] });
   const root = { kind: 'pillar', tgt_type: 'root' };
@@ -167,5 +167,9 @@ test('tags, numeric keys and bytes produce an outline whose markers merge as lea
     { ...root, name: 'db', outline: db },
     { ...root, name: 'pins', outline: { '!int 80': { '!secret': 'one' } } },
   ]);
-  assert.match(converted.notes.map(({ reason }) => reason).join(), /a comment after.*keys stay readable/u);
+  assert.match(converted.notes.map(({ reason }) => reason).join(), /keys stay readable/u);
+  for (const secret of ['!secret ab #cd', '[!secret ab,cd]']) {
+    files.set('b.sls', `pin: ${secret}\n`);
+    assert.match(JSON.stringify(convertSaltTree(files, { master: 'salt' }).problems), /b\.sls.*quote it/u);
+  }
 });

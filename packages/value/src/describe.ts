@@ -77,7 +77,7 @@ export function describeSecretYamlOmission({ kind }: YamlOmission): string {
   const problem = {
     empty: 'a field of the secret is empty, and becomes null',
     comment: 'a comment after an unquoted or empty value is left out of the secret',
-    comma: 'a comma inside braces ends an unquoted secret',
+    comma: 'a comma inside brackets or braces ends an unquoted secret',
     anchor: 'an unused anchor is left out of the secret',
   }[kind];
   return `${problem}; to keep the whole value, quote it`;
