@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFile, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { type TestCli, writePrivateFile } from '@colonnade/test-support/cli/harness';
@@ -163,6 +163,11 @@ export function testOutlines(cli: () => TestCli): void {
       await run('pillar edit users', { code: 2, env: asComment }),
       /line 3: a comment after .*the file was deleted/su,
     );
+    const withComma = { ...env, EDITOR: "sed -i '$a- [!secret hunter,2]'" };
+    assert.match(
+      await run('pillar edit users', { code: 2, env: withComma }),
+      /line 3: a comma .*the file was deleted/su,
+    );
   });
 
   test('the editor refuses a lookup secret that YAML truncates, and keeps no copy of it', async () => {
@@ -174,6 +179,20 @@ export function testOutlines(cli: () => TestCli): void {
       /line 2: a comment after .*the file was deleted/su,
     );
     await run('pillar delete colonnade_secret/edited --yes');
+  });
+
+  test('the editor keeps a refused draft, unless it may contain a secret', async () => {
+    const countDrafts = async (name: string, script: string) => {
+      const TMPDIR = await mkdtemp(path.join(cli().dir, 'drafts-'));
+      await run(`pillar edit ${name} --yes`, { code: 5, env: { EDITOR: `sed -i '${script}'`, TMPDIR } });
+      return (await readdir(TMPDIR)).length;
+    };
+    const addBrokenReference = '$aword: hunter2\\nhost: !ref nowhere';
+    for (const name of ['colonnade_secret/refused', 'refused']) await create(name, 'pin: !secret one');
+    assert.equal(await countDrafts('refused', '$ahost: !ref nowhere'), 1);
+    assert.equal(await countDrafts('colonnade_secret/refused', addBrokenReference), 0);
+    assert.equal(await countDrafts('refused', 's/!sealed.*/hunter2\\nhost: !ref nowhere/'), 0);
+    for (const name of ['colonnade_secret/refused', 'refused']) await run(`pillar delete ${name} --yes`);
   });
 
   test('undo switches between plain values and outlines, and mentions an earlier secret', async () => {

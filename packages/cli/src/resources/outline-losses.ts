@@ -11,6 +11,7 @@ import {
   listSealedFields,
   markScalarsSecret,
   outlineToValue,
+  parsePath,
 } from '@colonnade/value/outline';
 
 const MAX_PATHS_LISTED = 10;
@@ -47,6 +48,14 @@ export function describeDroppedSecrets(before: Value, after: Value): string[] {
       ? []
       : [`the generated value at ${formatMarkerPaths(droppedRecipes)}${replacementText}`]),
   ];
+}
+
+/** Whether a plain value is in the place of a secret that is gone, as when someone types a new password over it. */
+export function overwritesSecret(before: Value, after: Value): boolean {
+  return findSupersededSecretMarkers(before, after).some(({ path }) => {
+    const field = findField(after, parsePath(formatFieldPath(path)));
+    return field !== undefined && outlineToValue(field.value) !== undefined;
+  });
 }
 
 /**

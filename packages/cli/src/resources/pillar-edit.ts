@@ -32,9 +32,11 @@ import { escapeText } from '../terminal/escape.ts';
 import { assertSecretsReadAsWritten, warnAboutOutlineRespellings } from '../terminal/input.ts';
 import { ask, canAsk, YES_OPTION } from '../terminal/prompt.ts';
 import { isWholeSecret } from '../terminal/results.ts';
-import { formatMarkerPaths } from './outline-losses.ts';
+import { formatMarkerPaths, overwritesSecret } from './outline-losses.ts';
 import { readPillar, requirePillarOutline, writeOutline } from './outline-write.ts';
 import { PILLAR_ARGUMENT, TARGET_OPTIONS } from './target.ts';
+
+const DRAFT_DELETED = 'the file was deleted because it may contain a secret';
 
 export const pillarEditCommand = defineCommand({
   path: 'pillar edit',
@@ -68,8 +70,8 @@ export const pillarEditCommand = defineCommand({
     if (valuesEqualWithKeyOrder(before, edited.value)) return session.out.note('nothing was changed');
     await writeOutline(session, pillar, edited.value, input.options).catch(async (error) => {
       if (error instanceof ProposalCreated) throw error;
-      const file = draft.keep();
-      session.out.note(`your edits are saved in ${file}`);
+      const mayHaveSecret = isLookupPillar(pillar) || overwritesSecret(before, edited.value);
+      session.out.note(mayHaveSecret ? DRAFT_DELETED : `your edits are saved in ${draft.keep()}`);
       if (error instanceof ColonnadeError && error.code === 'precondition_failed') {
         await showConcurrentChange(session, pillar.pid, outlineToYaml(before));
       }
@@ -116,9 +118,7 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
         // The draft may be in any encoding, even one that was refused.
         const draft = (await readFile(file, 'latin1')).replaceAll('\0', '');
         if (isLookup || /!secret[ \t]+(?:[^\s#,\]}]|#\S)/u.test(draft))
-          throw usageErrorWithoutHelp(
-            'the YAML is not a valid value, and the file was deleted because it may contain a secret',
-          );
+          throw usageErrorWithoutHelp(`the YAML is not a valid value, and ${DRAFT_DELETED}`);
         shouldKeep = true;
         throw usageErrorWithoutHelp(`the YAML is not a valid value; your edits are saved in ${file}`);
       }
@@ -137,9 +137,10 @@ async function readDraft(file: string, isLookup: boolean): Promise<ParsedInput |
   try {
     const limits = { maxBytes: LIMITS.httpBodyBytes, maxDepth: LIMITS.valueDepth };
     const parsed = parseUserInput(decodeTextFile(await readFile(file), file), asOutlineYaml, limits);
+    // This comes first, because `removeSecrets` would leave the rest of a split secret in the file.
+    assertSecretsReadAsWritten(file, parsed, isLookup);
     const problem = await removeSecrets(file, parsed.value);
     if (problem !== undefined) return problem;
-    assertSecretsReadAsWritten(file, parsed, isLookup);
     checkOutline(parsed.value, LIMITS.valueDepth);
     return parsed;
   } catch (error) {
