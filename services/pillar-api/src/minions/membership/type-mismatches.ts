@@ -1,12 +1,20 @@
-// Finds conditions that compare text with a number, which are valid but never equal.
+// Finds conditions that compare values of different types, which are valid but never equal.
 import { listComparedValues, type RuleCondition, type RuleValue } from '@colonnade/contracts';
 import { getInventoryFact } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 import type { Estate } from '../../estate/estate.ts';
 import { readAllFacts } from './all-facts.ts';
 
-type ValueKind = 'text' | 'a number' | 'other';
+type ValueKind = 'text' | 'a number' | 'a boolean' | 'other';
 export type TypeMismatch = { kind: ValueKind; problem: string; advice: string };
+
+const TRUE_SPELLING = /^(?:true|yes|on|1)$/iu;
+const FALSE_SPELLING = /^(?:false|no|off|0|)$/iu;
+const ADVICE = {
+  text: 'Put the value in quotes',
+  'a number': 'Write a number without quotes',
+  'a boolean': 'Write true or false without quotes',
+};
 
 /**
  * Returns the conditions that have a mismatch. It stops reading inventories as soon as they have cleared every condition.
@@ -38,15 +46,15 @@ export async function findTypeMismatches(
   const mismatches = new Map<RuleCondition, TypeMismatch>();
   for (const condition of conditions) {
     const { field } = condition;
-    const kind = findMismatch(condition, isProperty(field) ? kinds.get(field) : new Set(['text']));
-    if (kind !== undefined) mismatches.set(condition, describeMismatch(field, kind));
+    const mismatch = findMismatch(condition, isProperty(field) ? kinds.get(field) : new Set(['text']));
+    if (mismatch !== undefined) mismatches.set(condition, mismatch);
   }
   return mismatches;
 }
 
 /**
  * Whether a mismatch lets minions past the exclusion that was meant for them. It doesn't if another exclusion has the
- * same value in the right type, or if no number is spelled like the text.
+ * same value in the right type, or if no number or boolean is spelled like the text.
  * @param exclusions all of the rule's exclusions
  */
 export function defeatsExclusion(
@@ -55,11 +63,14 @@ export function defeatsExclusion(
   exclusions: readonly RuleCondition[],
 ): boolean {
   const values = exclusions.filter(({ field }) => field === condition.field).flatMap(listComparedValues);
-  // A test for an empty value lists both 0 and "".
-  const covered = values.filter((value) => classifyValue(value) === kind).map((value) => String(value || 0));
-  return listComparedValues(condition).some(
-    (value) => /^-?\d[\d.e+-]*$/u.test(String(value)) && !covered.includes(String(value)),
-  );
+  const candidates = values.filter((value) => classifyValue(value) === kind);
+  return listComparedValues(condition).some((value) => {
+    const isBoolean = kind === 'a boolean' || typeof value === 'boolean';
+    const isConvertible = isBoolean ? toBoolean(value) !== undefined : /^-?\d[\d.e+-]*$/u.test(String(value));
+    // A test for an empty value lists both 0 and "".
+    const isCovered = candidates.some((other) => meansSame(value, other === '' ? 0 : other));
+    return classifyValue(value) !== kind && isConvertible && !isCovered;
+  });
 }
 
 /** All other fields are text. */
@@ -69,26 +80,35 @@ export function isProperty(field: string): boolean {
 
 function classifyValue(value: Value | RuleValue): ValueKind {
   if (typeof value === 'string') return 'text';
+  if (typeof value === 'boolean') return 'a boolean';
   return typeof value === 'number' || typeof value === 'bigint' ? 'a number' : 'other';
 }
 
-/** Returns the field's only kind, if the condition tests it for equality with the opposite one. */
+function toBoolean(value: RuleValue): boolean | undefined {
+  if (TRUE_SPELLING.test(String(value))) return true;
+  return FALSE_SPELLING.test(String(value)) ? false : undefined;
+}
+
+/** Whether two values differ only in type, like `12` and `"12"`, or `true` and `"yes"`. */
+function meansSame(a: RuleValue, b: RuleValue): boolean {
+  const hasBoolean = typeof a === 'boolean' || typeof b === 'boolean';
+  return hasBoolean ? toBoolean(a) === toBoolean(b) : String(a) === String(b);
+}
+
+/** Finds a mismatch if the field has only one kind, and the condition tests it for equality with another. */
 function findMismatch(
   condition: RuleCondition,
   kinds: ReadonlySet<ValueKind> | undefined,
-): ValueKind | undefined {
+): TypeMismatch | undefined {
   const [kind, other] = kinds ?? [];
   if (kind === undefined || kind === 'other' || other !== undefined) return undefined;
   const values = listComparedValues(condition);
   // A list such as [12, "12"] covers both.
-  const matchingValues = new Set(values.filter((value) => classifyValue(value) === kind).map(String));
-  return values.some((value) => classifyValue(value) !== 'other' && !matchingValues.has(String(value)))
-    ? kind
-    : undefined;
-}
-
-function describeMismatch(field: string, kind: ValueKind): TypeMismatch {
-  const other = kind === 'text' ? 'a number' : 'text';
-  const advice = kind === 'text' ? 'Put the number in quotes' : 'Write a number without quotes';
-  return { kind, problem: `compares ${field}, which is ${kind}, with ${other}`, advice };
+  const candidates = values.filter((value) => classifyValue(value) === kind);
+  const mismatched = values
+    .filter((value) => classifyValue(value) !== kind && classifyValue(value) !== 'other')
+    .find((value) => !candidates.some((candidate) => meansSame(value, candidate)));
+  if (mismatched === undefined) return undefined;
+  const problem = `compares ${condition.field}, which is ${kind}, with ${classifyValue(mismatched)}`;
+  return { kind, problem, advice: ADVICE[kind] };
 }

@@ -3,7 +3,15 @@ import { test } from 'node:test';
 import { openEstate, toCollection, toInventory, toMinion } from '../../../test/rule-estate.ts';
 
 const SUBNET = '10.9.0.0/16';
-const grains = { osrelease: '11', cpus: 2, ipv4: ['10.9.0.1'], network: SUBNET, site: { zone: 'dmz' } };
+const grains = {
+  osrelease: '11',
+  cpus: 2,
+  ipv4: ['10.9.0.1'],
+  network: SUBNET,
+  site: { zone: 'dmz' },
+  public: true,
+  legacy: 'True',
+};
 const FLEET = [
   { kind: 'master', id: 'm' },
   toMinion('web'),
@@ -28,6 +36,10 @@ const DEAD_EXCLUSIONS: [rule: object, advice: RegExp][] = [
   [{ ...IS_11, op: 'ne' }, /in quotes/u],
   [{ not: { any: [onGrain('osrelease', 'in', { values: [11, '22.04'] })] } }, /in quotes/u],
   [onGrain('cpus', 'ne', { value: '2' }), /without quotes/u],
+  [onGrain('public', 'ne', { value: 'true' }), /true or false/u],
+  [{ not: onGrain('public', 'in', { values: ['Yes', 1] }) }, /true or false/u],
+  [onGrain('legacy', 'ne', { value: true }), /in quotes/u],
+  [onGrain('cpus', 'ne', { value: false }), /Write a number/u],
   [{ not: onGrain('site.zoen', 'eq', { value: 'dmz' }) }, /Did you mean properties.grains.site.zone\?/u],
   [onGrain('site.area', 'absent', {}), /Check the name/u],
 ];
@@ -60,6 +72,11 @@ test('a condition is accepted if it can match, or if it only selects', async (t)
     differsFrom(11, '11'),
     differsFrom(false, 0, ''),
     onGrain('cpus', 'ne', { value: 'unknown' }),
+    onGrain('public', 'ne', { value: true }),
+    onGrain('public', 'ne', { value: 'unknown' }),
+    onGrain('public', 'eq', { value: 'true' }),
+    { not: onGrain('public', 'in', { values: [false, 0, ''] }) },
+    { not: onGrain('legacy', 'in', { values: [true, 'True'] }) },
     { not: onGrain('network', 'glob', { pattern: SUBNET }) },
     { not: onGrain('site.zone', 'eq', { value: 'dmz' }) },
     { not: onGrain('lab.zone', 'eq', { value: 'dmz' }) },

@@ -21,7 +21,7 @@ import { acceptsDoubtfulRules, type ChangeCheck } from './check.ts';
  */
 export const ruleFieldCheck: ChangeCheck = {
   name: 'ruleFields',
-  finds: 'a rule that compares text with a number, or an address with a subnet',
+  finds: 'a rule that compares values of different types, or an address with a subnet',
   reads: 'minions',
   async run({ store }, subject) {
     const { records, mutations, bulk, proposal, signal } = subject;
