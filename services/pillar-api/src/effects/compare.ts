@@ -52,6 +52,8 @@ export type PendingSchemaCheck = {
   /** A side is undefined if the minions do not receive this name. */
   values: BeforeAfter<OutlineResolution | undefined>;
   hasMarkers: boolean;
+  /** Merges the value after the change again, from other layers. */
+  resolveAfter(convert: LayerConverter): OutlineResolution | undefined;
 };
 
 export type BrokenReference = { key: string; path: string; reason: string; isRunaway: boolean };
@@ -260,6 +262,7 @@ function compareName(
       schemas: [previousSchemas.find(({ id }) => id === schema.id), schema],
       values: [before.value, after.value],
       hasMarkers: merges.some((merge) => merge.find(name)?.layers.some(({ isSecret }) => isSecret)),
+      resolveAfter: (convert) => merges[1].resolveConverted(name, convert),
     }),
   );
   const result = { name, fails, broken, schemaChecks };

@@ -27,6 +27,8 @@ export type LazyMergedPillar = {
   ): { value: OutlineResolution | undefined; faults: readonly MarkerProblem[] };
   /** Resolves a name with a placeholder for each missing grain. Other broken references become null. */
   resolveWithPlaceholders(name: string): OutlineResolution | undefined;
+  /** Resolves a name after replacing each layer. Returns undefined if a reference then breaks. */
+  resolveConverted(name: string, convertLayer: LayerConverter): OutlineResolution | undefined;
   /** Whether the merge has hit the error limit and stopped looking for more. */
   hasHitErrorLimit(): boolean;
 };
@@ -89,6 +91,14 @@ export function createMerger(
       find,
       // A merge of its own, because one that has hit the error limit resolves every marker to null.
       resolveWithPlaceholders: (name) => start(source, grains, true).resolve(name, false).value,
+      resolveConverted(name, convertLayer) {
+        const findKey = (wanted: string) => {
+          const key = find(wanted);
+          return key && { ...key, layers: key.layers.map(convertLayer) };
+        };
+        const { value, faults } = start(findKey, grains, assumeGrains).resolve(name, false);
+        return faults.length === 0 ? value : undefined;
+      },
       hasHitErrorLimit: () => resolver.problems.length >= MAX_PROBLEMS,
       resolve(name, includeHidden) {
         try {

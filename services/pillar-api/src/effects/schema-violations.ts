@@ -7,6 +7,7 @@ import { formatMinionKey } from '../minions/reach.ts';
 import type { ValidationCase } from '../schemas/new-violations.ts';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import type { SchemaViolation } from '../schemas/validator.ts';
+import type { SubmittedSecrets } from '../secrets/submitted.ts';
 import type { PendingSchemaCheck, PillarComparison } from './compare.ts';
 import { pointerToSteps } from './diff-rows.ts';
 import { getSchemaScope } from './read-schemas.ts';
@@ -16,7 +17,9 @@ import type { EffectsTally } from './tally.ts';
 
 // Finds new schema violations in merged values. The comparison selects the values to validate.
 
-export type SchemaRunner = Pick<SchemaEngine, 'findNewViolations'>;
+export type SchemaRunner = Pick<SchemaEngine, 'findNewViolations'> & {
+  submittedSecrets?: SubmittedSecrets | undefined;
+};
 
 export type PillarViolation = Pick<SchemaViolationRow, 'name' | 'path' | 'reason' | 'scope'>;
 type PendingCase = { check: PendingSchemaCheck; validationCase: ValidationCase };
@@ -49,7 +52,15 @@ export function createBatchSchemaValidator(
     violationsByCheck.set(check, isMissing ? [toPillarViolation(check, MISSING)] : []);
     if (after === undefined) return undefined;
     const previousInstance = schemas[0] && before && toSchemaInstance(before, hasMarkers, facts);
-    return { after: toSchemaInstance(after, hasMarkers, facts), before: previousInstance, isPartial };
+    const instance = toSchemaInstance(after, hasMarkers, facts);
+    const secrets = instance.unknown.length > 0 ? runner?.submittedSecrets : undefined;
+    const revealed = secrets?.isEmpty() === false ? check.resolveAfter(secrets.reveal) : undefined;
+    return {
+      after: instance,
+      revealed: revealed && toSchemaInstance(revealed, hasMarkers, facts),
+      before: previousInstance,
+      isPartial,
+    };
   }
 
   async function validateBatch(batch: readonly PendingCase[]): Promise<void> {
@@ -81,7 +92,8 @@ export function createBatchSchemaValidator(
         const batch = batches.get(key) ?? { cases: [], chars: 0 };
         batches.set(key, batch);
         batch.cases.push({ check, validationCase });
-        batch.chars += validationCase.after.json.length + (validationCase.before?.json.length ?? 0);
+        const { before, after, revealed } = validationCase;
+        for (const instance of [before, after, revealed]) batch.chars += instance?.json.length ?? 0;
         if (batch.chars < BATCH_CHARS) continue;
         batches.delete(key);
         await validateBatch(batch.cases);

@@ -37,6 +37,7 @@ import type {
 } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Person } from '../auth/person.ts';
+import type { SubmittedSecrets } from '../secrets/submitted.ts';
 
 /** The kind of entry point that a change comes through. pipeline/entry-points.ts says which checks apply to each. */
 export type ChangeEntryPoint =
@@ -53,6 +54,8 @@ export type Actor = {
   force: boolean;
   /** Set if likely secrets are to be refused: the globs of the paths that are marked as not secret. */
   notSecret?: readonly string[] | undefined;
+  /** The secrets that the request brought in plaintext, for the schema check. */
+  submittedSecrets?: SubmittedSecrets | undefined;
   /**
    * Missing if no user asked for the change. `isReviewable` means that the operation accepts `propose` and `emergency`.
    * Nothing may be written until `recorded` resolves.

@@ -9,6 +9,7 @@ import type { FastifyRequest } from 'fastify';
 import type { Principal } from '../auth/authenticate.ts';
 import { getCurrentReason } from '../estate/audit-annotations.ts';
 import type { Actor } from '../estate/pipeline-types.ts';
+import { createSubmittedSecrets } from '../secrets/submitted.ts';
 
 /**
  * Describes the caller as the author of the request's changes.
@@ -28,6 +29,8 @@ export function readActor(
     isForGit: mode === 'propose' && (query as { propose: string }).propose === 'git',
     force: isForced({ query }),
     notSecret: readNotSecretGlobs(headers),
+    // An emergency stores its violations for the reviewers, who would learn something about the secret.
+    submittedSecrets: mode === 'emergency' ? undefined : createSubmittedSecrets(),
     request: { principal, call, isReviewable, recorded: audit?.received },
   };
 }

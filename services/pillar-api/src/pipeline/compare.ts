@@ -45,17 +45,19 @@ export type MinionComparison = {
 export async function compareMinions(
   deps: MinionComparisonDeps,
   {
+    actor,
     mutations,
     records,
     showsEffects,
     watch,
     signal,
   }: Pick<WatchedChange, 'mutations' | 'showsEffects' | 'watch' | 'signal'> &
+    Partial<Pick<WatchedChange, 'actor'>> &
     Pick<ChangeEvaluation, 'records'>,
   verdicts: CheckEnforcementLevels,
   { viewer, author }: Pick<EffectsOptions, 'viewer' | 'author'> = {},
 ): Promise<MinionComparison> {
-  const { store, references, schemas } = deps;
+  const { store, references } = deps;
   let readGraph = createGraphReader(deps);
   const canBreakReferences = async () =>
     !showsEffects && verdicts.references === 'refuse' && (await touchesReferences(readGraph, records));
@@ -83,6 +85,10 @@ export async function compareMinions(
     getCoverage = result;
   };
   const warnings: MergeWarning[] = [];
+  const schemas: SchemaRunner = {
+    findNewViolations: (caller, cases) => deps.schemas.findNewViolations(caller, cases),
+    submittedSecrets: actor?.submittedSecrets,
+  };
   const schemaOptions = checksSchemas ? { schemas, onlyViolations: !showsEffects && !checksReferences } : {};
   const effects = await findEffects(store, references, mutations, {
     firstBroken: checksReferences,

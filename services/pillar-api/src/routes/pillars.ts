@@ -111,7 +111,14 @@ export function pillarRoutes({ estate, kms, idempotency }: RouteDeps): readonly 
         assertValidOutline(input.body.outline);
         const content = toLookupSecretContent(pillar.name, pillar, input.body) ?? input.body;
         assertSecretsStaySecret(pillar, content.outline);
-        const { value, isSecret, purgesHistory } = await prepareOutline(kms, input, pillar, pillar, content);
+        const { value, isSecret, purgesHistory, fields } = await prepareOutline(
+          kms,
+          input,
+          pillar,
+          pillar,
+          content,
+        );
+        input.actor.submittedSecrets?.add(pillar, { fields });
         annotateSecretEdit(pillar, { value, isSecret }, purgesHistory);
         // The history is purged only for a caller who marked the secrets, and so could be warned.
         return withValue(pillar, value, isSecret, purgesHistory && content.outline === input.body.outline);
@@ -197,7 +204,8 @@ async function draftPillar(
   await requireListedEnv(estate.store, body.env);
   const content = toLookupSecretContent(body.name, undefined, body) ?? readContent(body);
   if ('outline' in content) {
-    const { value, isSecret } = await prepareOutline(kms, input, context, undefined, content);
+    const { value, isSecret, fields } = await prepareOutline(kms, input, context, undefined, content);
+    input.actor.submittedSecrets?.add(context, { fields });
     return { pid: randomUUID(), ...context, value, isSecret };
   }
   const isSecret = body.is_secret ?? false;

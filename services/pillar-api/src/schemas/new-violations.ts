@@ -9,6 +9,8 @@ export type SchemaInstance = { json: string; unknown: readonly string[] };
 /** A value after a change and, if a schema applied to it then, before the change. */
 export type ValidationCase = {
   after: SchemaInstance;
+  /** `after` with the plaintext of the secrets that the change's author has just sent. */
+  revealed?: SchemaInstance | undefined;
   before: SchemaInstance | undefined;
   /** More layers may follow, so a missing key is not an error. */
   isPartial: boolean;
@@ -32,23 +34,24 @@ const CHOICE_KEYWORDS = new Set(['anyOf', 'oneOf', 'contains']);
 export function findNewViolations(
   validator: SchemaValidator,
   getPreviousValidator: () => SchemaValidator,
-  validationCase: ValidationCase,
+  { after, revealed, before, isPartial }: ValidationCase,
 ): SchemaViolation[] {
-  const violations = findViolations(validator, validationCase.after, validationCase.isPartial);
-  if (violations.size > 0 && validationCase.before !== undefined)
-    for (const key of findViolations(
-      getPreviousValidator(),
-      validationCase.before,
-      validationCase.isPartial,
-    ).keys())
+  const violations = findViolations(validator, after, isPartial);
+  if (revealed !== undefined)
+    for (const [key, violation] of findViolations(validator, revealed, isPartial, after.unknown))
+      violations.set(key, violation);
+  if (violations.size > 0 && before !== undefined)
+    for (const key of findViolations(getPreviousValidator(), before, isPartial).keys())
       violations.delete(key);
   return [...violations.values()].slice(0, MAX_VIOLATIONS);
 }
 
+/** @param secretPaths the keys below these are secret too, so no violation may name one */
 function findViolations(
   validator: SchemaValidator,
   { json, unknown }: SchemaInstance,
   isPartial: boolean,
+  secretPaths: readonly string[] = [],
 ): Map<string, SchemaViolation> {
   const errors = validator.listRawErrors(JSON.parse(json));
   const placeholders = new Set(unknown);
@@ -70,10 +73,11 @@ function findViolations(
     )
     .map((error) => {
       const violation = toViolation(error);
+      const secretPath = secretPaths.find((path) => violation.path.startsWith(`${path}/`));
       // A value that was already outside an `enum` is not a new problem when the list changes.
       return [
         `${violation.path}\0${error.keyword === 'enum' ? 'enum' : violation.message}`,
-        violation,
+        secretPath === undefined ? violation : toSecretViolation(error, secretPath),
       ] as const;
     });
   return new Map(violations);
@@ -92,4 +96,10 @@ function toViolation(error: ErrorObject): SchemaViolation {
   if (keyword === 'const' && typeof params.allowedValue === 'boolean')
     return { path: instancePath, message: `must be ${params.allowedValue}` };
   return { path: instancePath, message: describeAjvError(error).slice(0, MAX_MESSAGE_CHARS).toWellFormed() };
+}
+
+/** Points to the place in the schema instead of the one in the value. */
+function toSecretViolation({ schemaPath }: ErrorObject, path: string): SchemaViolation {
+  const location = schemaPath.slice(schemaPath.indexOf('#'));
+  return { path, message: `is encrypted, and violates ${location}`.slice(0, MAX_MESSAGE_CHARS) };
 }

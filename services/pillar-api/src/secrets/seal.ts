@@ -2,6 +2,7 @@ import { type CallContext, ColonnadeError, type PillarContext } from '@colonnade
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermissionOn } from '../auth/rights.ts';
+import type { Actor } from '../estate/pipeline-types.ts';
 import type { HandlerInput } from '../http/route.ts';
 import type { KmsClient, SecretRelocation } from '../kms/kms.ts';
 import { assertItemCount, splitIntoChunks } from '../kms/kms-check.ts';
@@ -17,12 +18,13 @@ type Caller = Pick<HandlerInput<unknown, unknown, unknown>, 'principal' | 'call'
  */
 export async function sealForStore(
   kms: KmsClient,
-  caller: Caller,
+  caller: Caller & { actor?: Actor },
   context: PillarContext,
   value: Value,
 ): Promise<Value> {
   if (!isSealedValue(value)) {
     checkPlainValue(value);
+    caller.actor?.submittedSecrets?.add(context, { whole: value });
     return kms.seal(context, value, caller.call);
   }
   await requirePermissionOn(caller.principal, 'secret:reveal', context);

@@ -29,6 +29,8 @@ type StoredValue = { value: Value; isSecret: boolean };
 export type PreparedOutline = StoredValue & {
   /** Whether the history's values must be purged, because a new secret field was plain in the previous version. */
   purgesHistory: boolean;
+  /** The new secret fields, in plaintext. */
+  fields: OutlineSecretsPlan['set'];
 };
 
 /**
@@ -55,14 +57,14 @@ export async function prepareOutline(
   const plain = hidden ? undefined : outlineToValue(plan.outline);
   if (plain !== undefined) {
     checkPlainValue(plain);
-    return { value: plain, isSecret: false, purgesHistory: false };
+    return { value: plain, isSecret: false, purgesHistory: false, fields: [] };
   }
   assertOutlineAllowed(context);
   await assertCertificateAuthoritiesExist(kms, plan.authorities, call);
   const { enc, outline } = await sealFields(kms, context, before && stored?.value, plan, call);
   const value = joinOutline(enc, { value: outline, hidden });
   checkStoredOutlineSize(value);
-  return { value, isSecret: true, purgesHistory: wasStoredAsPlain(plan.set, stored) };
+  return { value, isSecret: true, purgesHistory: wasStoredAsPlain(plan.set, stored), fields: plan.set };
 }
 
 /**
