@@ -14,7 +14,7 @@ import { getRuleSet } from '@colonnade/merge';
 import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import type { Principal } from '../auth/authenticate.ts';
 import { viewPlanOutcome } from '../effects/coverage.ts';
-import { withDeferredStepValue } from '../effects/simulate-mutations.ts';
+import { getNewValue, withDeferredStepValue } from '../effects/simulate-mutations.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { Actor, ChangeProblem, RecordChange } from '../estate/pipeline-types.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
@@ -122,6 +122,9 @@ export async function importEstate(
         for (const { line, planned } of steps) {
           hasInventories ||= planned.kind === 'inventory';
           if (planned.change === undefined) continue;
+          if (planned.seal) actor.submittedSecrets?.add(planned.seal, { whole: getNewValue(planned.change) });
+          if (planned.fields)
+            actor.submittedSecrets?.add(planned.fields.context, { fields: planned.fields.plan.set });
           if (planned.change.kind === 'service.put') services.push({ line, record: planned.change.record });
           const mutation =
             planned.seal === undefined ? planned.change : withDeferredStepValue(planned.change, null);
