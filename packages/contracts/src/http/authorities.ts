@@ -31,7 +31,7 @@ export const AUTHORITY_OPERATIONS = [
       hosts: 'Minions (`MASTER/ID`) that may use their own ID as a certificate name. `*` matches any string.',
       names: 'Names that any certificate may use. `*` matches any string.',
     },
-    example: { body: { name: 'internal', hosts: ['salt-east/*.example'], names: ['*.svc.example'] } },
+    example: { body: { name: 'internal', hosts: ['salt-west/*.example'], names: ['*.svc.example'] } },
   }),
   defineOperation('GET /authorities', {
     summary: 'Lists the certificate authorities, with their root certificates',
