@@ -129,6 +129,8 @@ test('a stream that moves continues the original, but not once it is restored fr
     };
     assert.equal(await copy(true), created);
     assert.equal(await copy(false), undefined);
+    // crypto-kms and hook-runner take this for the time of the restore.
+    assert.ok(Date.parse((await streams.info('AUDIT')).created) > Date.parse(created));
   });
 });
 

@@ -65,11 +65,12 @@ export type Keyring = KekProvider & {
    */
   undestroy(version: number): Promise<KeyVersion>;
   /**
-   * Restarts, at `sinceMs`, the undo period of each earlier destruction. Repeating the call changes nothing.
+   * Restarts, at a given time, the undo period of each earlier destruction. Repeating the call changes nothing.
+   * @param readSinceMs returns that time, and is called only if an erasure is pending
    * @returns the versions whose erasure was postponed
    * @throws ColonnadeError `conflict`, `unavailable`
    */
-  restartUndoPeriods(sinceMs: number, undoMs: number): Promise<readonly KeyVersion[]>;
+  restartUndoPeriods(readSinceMs: () => Promise<number>, undoMs: number): Promise<readonly KeyVersion[]>;
   /** Whether a version is permanently gone. One that is due may still be kept: see `eraseDue`. */
   isErased(version: number): boolean;
   /** Identifies each destruction that was undone, by the time at which it was ordered. */
@@ -227,7 +228,9 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
       void (await applyDecision({ op: 'min-version', version, erase_after_ms: null })),
     destroy: (version, undoMs) => applyDecision({ op: 'destroy', version, erase_after_ms: nowMs() + undoMs }),
     undestroy: (version) => applyDecision({ op: 'undestroy', version, erase_after_ms: null }),
-    async restartUndoPeriods(sinceMs, undoMs) {
+    async restartUndoPeriods(readSinceMs, undoMs) {
+      if ([...log.rules().destructions.values()].every(({ isErased }) => isErased)) return [];
+      const sinceMs = await readSinceMs();
       const postponed: KeyVersion[] = [];
       for (const { version } of files()) {
         const destruction = log.rules().destructions.get(version);

@@ -127,18 +127,18 @@ test('an undo period restarts once, on every replica, and only for an earlier de
   const { ring, clock } = fixture;
   await ring.setMinVersion(2);
   const destroyed = await ring.destroy(1, UNDO_MS);
-  assert.deepEqual(await ring.restartUndoPeriods(clock.ms, 2 * UNDO_MS), []);
+  assert.deepEqual(await ring.restartUndoPeriods(async () => clock.ms, 2 * UNDO_MS), []);
   const staleReplica = await fixture.open();
   clock.ms += 5 * UNDO_MS;
   const restoredMs = clock.ms;
-  assert.deepEqual(await ring.restartUndoPeriods(restoredMs, UNDO_MS), [
+  assert.deepEqual(await ring.restartUndoPeriods(async () => restoredMs, UNDO_MS), [
     { ...destroyed, erase_after_ms: restoredMs + UNDO_MS },
   ]);
   await assertRefused(staleReplica.eraseDue(), 'conflict', /not due/u);
   clock.ms += UNDO_MS;
-  assert.deepEqual(await ring.restartUndoPeriods(restoredMs, UNDO_MS), []);
+  assert.deepEqual(await ring.restartUndoPeriods(async () => restoredMs, UNDO_MS), []);
   assert.equal((await ring.eraseDue()).length, 1);
-  assert.deepEqual(await ring.restartUndoPeriods(clock.ms, UNDO_MS), []);
+  assert.deepEqual(await ring.restartUndoPeriods(() => assert.fail('no erasure is pending'), UNDO_MS), []);
 });
 
 test('finishes an erasure that a killed process left incomplete', async () => {

@@ -73,7 +73,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     keyErasurePostponed: ({ kid, erase_after_ms }: KeyVersion) =>
       logger.warn(
         { kid, eraseAfter: new Date(erase_after_ms ?? 0).toISOString() },
-        'the state folder is new, as after a restore, so the erasure of a destroyed key is postponed',
+        'the keyring was restored or moved, so the erasure of a destroyed key is postponed',
       ),
     keyUndestroyed: ({ kid }: KeyVersion) => logger.info({ kid }, 'destroyed key restored'),
     keyErased: ({ kid }: KeyVersion) => logger.warn({ kid }, 'key erased'),

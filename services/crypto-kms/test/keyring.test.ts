@@ -19,7 +19,7 @@ import {
   rootTarget,
   zEnc,
 } from '@colonnade/contracts';
-import { createFolderState, openKeyring, toRootKey } from '@colonnade/keyring';
+import { createFolderState, moveToStream, openKeyring, toRootKey } from '@colonnade/keyring';
 import { waitFor } from '@colonnade/test-support/wait-for';
 import { decodeProtectedHeader } from 'jose';
 import { assertRejectsWithCode, call, type PreparedKms, prepareKms } from './support.ts';
@@ -199,6 +199,30 @@ test('a restore restarts the undo period of a destroyed version, but a restart d
   await using _service = await kms.start({ ...ROOT, PILLARS_KEK_B64: undefined, KMS_STATE_DIR: restored });
   const undo = await kms.withAdminGrant(kmsUndestroyKey, { name: 'pillars', version: 1 });
   assert.equal((await api.request(kmsUndestroyKey, undo, call())).version.state, 'retired');
+});
+
+test('with the state in a stream, newer streams restart the undo period, but a newer folder does not', async () => {
+  const rootKey = createSecretKey(ROOT.KMS_ROOT_KEY_B64, 'base64');
+  const root = toRootKey(rootKey);
+  await using original = await prepareKms({ kmsState: true });
+  const state = createFolderState(original.stateDir);
+  const keyring = await openKeyring({ name: 'pillars', root, prepublishMs: 0, state });
+  await keyring.rotate();
+  await keyring.setMinVersion(2);
+  await keyring.destroy(1, 0);
+  await using restored = await prepareKms({ kmsState: true });
+  await cp(original.stateDir, restored.stateDir, { recursive: true });
+  const startInNewFolder = async (site: PreparedKms) => {
+    await moveToStream({ bus: await site.bus.connectAs('crypto-kms'), root, dir: site.stateDir });
+    const KMS_STATE_DIR = path.join(site.dir, 'pod');
+    await site.start({ ...ROOT, PILLARS_KEK_B64: undefined, KMS_STATE: 'stream', KMS_STATE_DIR });
+    return await waitFor(
+      'the erasure or its postponement',
+      () => /key erased|is postponed/u.exec(site.logLines.join())?.[0],
+    );
+  };
+  assert.equal(await startInNewFolder(original), 'key erased');
+  assert.equal(await startInNewFolder(restored), 'is postponed');
 });
 
 test('warns at startup if the prepublish delay is too short', async () => {

@@ -1,7 +1,7 @@
 import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
-import { ColonnadeError } from '@colonnade/contracts';
+import { AUDIT_STREAM, ColonnadeError, isFromFuture } from '@colonnade/contracts';
 import type { KmsStateStore } from '@colonnade/keyring';
 import { openStateDir, openStreamState, type ReplicaOptions, STREAM_COPY_FILE } from '@colonnade/keyring';
 import type { NeededFile } from '@colonnade/service-kit/restart';
@@ -43,12 +43,23 @@ export async function openConfiguredState(
 }
 
 /**
- * Returns the time of the last restore, or of this host's first start. Every restore creates the state folder, even if
- * the state is in a stream, and no copy can preserve its birth time. It is 0 if the file system doesn't record it.
+ * Returns when the state arrived where it is, which is the time of the last restore if there was one. A restore creates
+ * the folder or the streams, and no copy preserves their creation time. It is 0 if that time is unknown.
+ * @throws ColonnadeError `bus_unavailable`, `unavailable`
  */
-export function readFolderCreatedMs({ stateDir }: KmsConfig): number {
-  // A folder that was created under a later date must not put off erasures until then.
-  return Math.min(Math.floor(statSync(stateDir).birthtimeMs), Date.now());
+export async function readStateArrivalMs(
+  { state, stateDir }: KmsConfig,
+  bus: Pick<Bus, 'readStreamBounds'>,
+): Promise<number> {
+  const arrivalMs = state === 'stream' ? await readStreamsCreatedMs(bus) : statSync(stateDir).birthtimeMs;
+  // A place that was created under a later date must not put off erasures until then.
+  return isFromFuture(arrivalMs) ? 0 : Math.floor(arrivalMs);
+}
+
+/** A pod's folder may be new at every start, so it proves nothing. AUDIT is the stream that crypto-kms may ask about. */
+async function readStreamsCreatedMs(bus: Pick<Bus, 'readStreamBounds'>): Promise<number> {
+  const { createdMs, restoredMs } = await bus.readStreamBounds(AUDIT_STREAM);
+  return restoredMs ?? createdMs;
 }
 
 /**
