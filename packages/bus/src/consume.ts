@@ -28,6 +28,8 @@ export const DONE_VERDICT: MessageVerdict = { kind: 'done' };
 export type ConsumerState = {
   /** Every message up to this sequence number is acknowledged. */
   ackedSeq: number;
+  /** The last message that any reader has received. */
+  deliveredSeq: number;
   /** The number of messages that are undelivered or unacknowledged. */
   waiting: number;
   stream: {
@@ -232,6 +234,7 @@ export async function readConsumerState(
   const [consumer, { created, state, config }] = infos;
   return {
     ackedSeq: consumer.ack_floor.stream_seq,
+    deliveredSeq: consumer.delivered.stream_seq,
     waiting: consumer.num_pending + consumer.num_ack_pending,
     stream: {
       created: config.metadata?.[CONTINUED_STREAM_KEY] ?? String(created),

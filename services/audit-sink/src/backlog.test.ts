@@ -5,6 +5,7 @@ import { groupConsecutiveRuns } from './dead-letters.ts';
 
 const state = (waiting: number, firstSeq: number, lastSeq: number, bytes: number) => ({
   ackedSeq: 0,
+  deliveredSeq: 0,
   waiting,
   stream: { created: '', firstSeq, lastSeq, messages: lastSeq - firstSeq + 1, bytes, maxBytes: 1000 },
 });

@@ -46,6 +46,8 @@ export async function watchExpiredEvents(
     onExpired(goneSeq - seenSeq);
     seenSeq = goneSeq;
   }
+  // An earlier reader may have handled later events than the first one that it left unacknowledged.
+  seenSeq = Math.max(seenSeq, state?.deliveredSeq ?? 0);
   return {
     consumeWindow(_, options, stop) {
       const plan: typeof options.plan = async (batch) => {

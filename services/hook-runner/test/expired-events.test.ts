@@ -78,6 +78,37 @@ test('reports the events that expired behind a slow hook', async () => {
   await eventually('the report', () => events.listReportedCounts().length > 0);
 });
 
+test('does not report events that an earlier reader handled ahead of one that it left', async () => {
+  await using prepared = await prepareRunner();
+  const events = await prepareEvents(prepared);
+  await events.publish();
+  await events.publish();
+  await events.publish();
+  const stop = new AbortController();
+  const leaveSecond = async (seq: number) => {
+    if (seq === 3) stop.abort();
+    if (seq === 2) throw new Error('left for the next reader');
+  };
+  await events.bus.consumeWindow(
+    hooksConsumer,
+    {
+      plan: async (batch) => batch.map(({ seq }) => ({ finish: () => leaveSecond(seq) })),
+      getConcurrency: () => 1,
+      spacingMs: () => 0,
+      onFailure() {},
+    },
+    stop.signal,
+  );
+  await using _runner = await prepared.start();
+  await eventually(
+    'the event that was left',
+    async () => (await events.bus.readConsumerState(hooksConsumer)).waiting === 0,
+  );
+  await events.expire();
+  await events.publishAndWait();
+  assert.deepEqual(events.listReportedCounts(), []);
+});
+
 test('a running generator catches up on changes that expired before it read them', async (t) => {
   await using prepared = await prepareRunner();
   const events = await prepareEvents(prepared);

@@ -49,7 +49,9 @@ async function prepare(acceptGapTo: number, state: Partial<ConsumerState> = {}) 
   );
   const persister = createLogOperationQueue(telemetry, () => {});
   const stream = { created: 'made', firstSeq: 26, lastSeq: 40, messages: 15, bytes: 0, maxBytes: 1 };
-  const bus = { readConsumerState: async () => ({ ackedSeq: 25, waiting: 15, stream, ...state }) };
+  const bus = {
+    readConsumerState: async () => ({ ackedSeq: 25, deliveredSeq: 25, waiting: 15, stream, ...state }),
+  };
   const writeBatch = createBatchWriter(
     { format: 'json', acceptGapTo },
     { bus, names, persister, telemetry, publishDeadLetter: async () => {} },

@@ -28,6 +28,7 @@ const entry = (seq: number): LogEntry => ({
 });
 const buildConsumerState = (created: string, ackedSeq: number): ConsumerState => ({
   ackedSeq,
+  deliveredSeq: ackedSeq,
   waiting: 0,
   stream: { created, firstSeq: ackedSeq + 1, lastSeq: ackedSeq, messages: 0, bytes: 0, maxBytes: 1 },
 });

@@ -125,7 +125,10 @@ test('treats an old number with a newer time as a different message', () => {
 test('the acknowledged or removed part of a hole is lost, but the rest may still arrive', () => {
   const stream = { created: '', firstSeq: 5, lastSeq: 20, messages: 16, bytes: 0, maxBytes: 1 };
   const findLost = (ackedSeq: number, firstSeq: number) =>
-    findLostRange({ from: 11, to: 14 }, { ackedSeq, waiting: 0, stream: { ...stream, firstSeq } });
+    findLostRange(
+      { from: 11, to: 14 },
+      { ackedSeq, deliveredSeq: ackedSeq, waiting: 0, stream: { ...stream, firstSeq } },
+    );
   assert.equal(findLost(10, 5), undefined);
   assert.equal(findLost(0, 11), undefined);
   assert.deepEqual(findLost(12, 5), { from: 11, to: 12 });
