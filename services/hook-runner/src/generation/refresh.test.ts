@@ -15,7 +15,7 @@ import { readHookRunnerConfig } from '../config.ts';
 import { prepareHookFolders } from '../prepare-folders.ts';
 import { getRefreshFolder, sendRefreshes } from '../refresh-queue.ts';
 import { createRunner } from '../runner.ts';
-import { openRunStore } from '../store/run-store.ts';
+import { openRunStore, type RunStore } from '../store/run-store.ts';
 import type { TouchedTarget } from '../store/touched-targets.ts';
 import { createTelemetry } from '../telemetry.ts';
 import { viewGenerationDetail, viewRuns } from '../views/history.ts';
@@ -31,6 +31,7 @@ const FOLDER = 'policy-generation-finished';
 type Round =
   | TouchedTarget[]
   | 'restart'
+  | 'takeover'
   | 'veto'
   | 'power failure'
   | 'serve'
@@ -39,6 +40,13 @@ type Round =
   | 'unrotate'
   | 'revert';
 type Message = { generation?: string; touched?: { id?: string }; minions: unknown[] };
+
+/** Gives a standby the rows that the leader has copied, and promotes it. */
+async function takeOver(leader: RunStore, standby: RunStore): Promise<void> {
+  standby.lineage.startReplica();
+  await leader.rows.sendChanged(1000, async (rows) => standby.rows.apply(rows));
+  standby.lineage.promote('standby');
+}
 
 /**
  * Runs one generation that updates east/a, with the shipped hooks plus the given ones, and then notifies the masters.
@@ -66,6 +74,10 @@ async function generateWith(
     else await rename(path.join(folder, name), path.join(folder, `${name}.disabled`));
   }
   const store = resources.use(openRunStore(path.join(dir, 'hooks.sqlite')));
+  if (rounds.includes('takeover')) {
+    store.attach({ flush: async () => {}, policyBytes: () => 1_000_000, giveUpFailover: () => false });
+    await store.rows.track(async function* () {});
+  }
   const log: { namespace?: string }[] = [];
   const destination = { write: (line: string) => log.push(JSON.parse(line)) };
   const silent = createLogger({ service: 'hook-runner', level: 'fatal', destination });
@@ -88,7 +100,7 @@ async function generateWith(
     return {};
   }) as unknown as GenerationDeps['bus']['request'];
   const stop = new AbortController();
-  const { generations } = store;
+  let { generations } = store;
   const deps = { bus: { request }, store: generations, runner, telemetry };
   const vetoHook = path.join(config.hooksDir, 'policy-generation-node-ready', '10-veto');
   let generationCount = 0;
@@ -100,6 +112,12 @@ async function generateWith(
     if (round === 'revert') Object.assign(estate, { a: 1, secrets: 1 });
     if (round === 'restart') generations.skippedRefreshes.clear();
     if (round === 'restart') generations.lookupRefreshes.clear();
+    if (round === 'takeover') {
+      const standby = resources.use(openRunStore(path.join(dir, 'standby.sqlite')));
+      await takeOver(store, standby);
+      generations = standby.generations;
+      deps.store = generations;
+    }
     if (round === 'unrotate') estate.secrets -= 1;
     if (round === 'veto') await writeFile(vetoHook, '#!/bin/sh\nrm "$0"; exit 1\n', { mode: 0o755 });
     if (round === 'power failure') {
@@ -225,12 +243,14 @@ test('a rejected minion is refreshed once if a rotation is undone after a restar
   assert.equal(await countRefreshes('rotate', [MINION], 'restart', 'unrotate'), 3);
 });
 
-test('a rejected minion is refreshed if its only lookup secret is deleted during a restart', async () => {
+test('a rejected minion is refreshed if its only lookup secret is deleted during a restart or a takeover', async () => {
   const countRefreshes = async (...rounds: Round[]) =>
     (await generateWith(ACCEPTS_FIRST, ['unrotate', 'serve', ...REJECTED, ...rounds, [MINION], [MINION]]))
       .told.length;
-  assert.equal(await countRefreshes('restart'), 1);
-  assert.equal(await countRefreshes('rotate', [MINION], 'restart', 'unrotate'), 3);
+  for (const interruption of ['restart', 'takeover'] as const) {
+    assert.equal(await countRefreshes(interruption), 1, interruption);
+    assert.equal(await countRefreshes('rotate', [MINION], interruption, 'unrotate'), 3, interruption);
+  }
 });
 
 test('a rejected minion is not refreshed if it would get rejected values or none, or in a loop', async () => {
