@@ -6,18 +6,22 @@ export function findClosestName(word: string, names: readonly string[]): string 
   const [prefixMatch, ...others] = names.filter((name) => name.startsWith(word));
   if (word.length > 1 && prefixMatch !== undefined && others.length === 0) return prefixMatch;
   let bestMatch: string | undefined;
-  let minDistance = Math.max(1, Math.floor(word.length / 3)) + 1;
+  let minDistance = Number.POSITIVE_INFINITY;
   for (const name of names) {
-    const distance = Math.min(
-      computeEditDistance(word, name),
-      sortLetters(word) === sortLetters(name) ? 1 : minDistance,
-    );
-    if (distance < minDistance) {
+    const distance =
+      sortLetters(word) === sortLetters(name) && word !== name ? 1 : computeEditDistance(word, name);
+    if (distance < minDistance && distance <= countAllowedTypos(word, name)) {
       bestMatch = name;
       minDistance = distance;
     }
   }
   return bestMatch;
+}
+
+/** Longer words may have more typos, but a domain that both names share doesn't count, because most hosts have it. */
+function countAllowedTypos(word: string, name: string): number {
+  const domain = [...word.matchAll(/\./gu)].find(({ index }) => name.endsWith(word.slice(index)));
+  return Math.max(1, Math.floor((domain?.index ?? word.length) / 3));
 }
 
 /** Normalizes a word so that letters in the wrong order or case count as a single typo. */
