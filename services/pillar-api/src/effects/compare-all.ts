@@ -27,6 +27,7 @@ import { createBatchSchemaValidator } from './schema-violations.ts';
 import { createScopeLoader, type ScopeLoader } from './scope-loader.ts';
 import { createEffectsTally, type EffectsTally, MAX_LISTED_MINIONS } from './tally.ts';
 import { createTeamMask, type TeamMask } from './team-mask.ts';
+import { createTechniqueFilter, type TechniqueFilter } from './technique-users.ts';
 import { createEffectsViewer } from './viewer.ts';
 
 /** MongoDB keeps a view's snapshot for one minute. */
@@ -47,6 +48,7 @@ type ComparisonRun = ComparisonPlan &
     viewerMask: TeamMask | undefined;
     authorMask: TeamMask | undefined;
     loader: ScopeLoader;
+    omitUnusedTechniques: TechniqueFilter | undefined;
     tally: EffectsTally;
     validator: ReturnType<typeof createBatchSchemaValidator>;
     pause: () => Promise<void>;
@@ -97,7 +99,20 @@ export async function compareAll(
     ...listCollections(hypotheticalMembers),
   ]);
   const { comparer, exactComparer } = createComparers(plan, loader);
-  const run: ComparisonRun = { ...plan, ...masks, comparer, exactComparer, loader, tally, validator, pause };
+  // A team's rows must not depend on directives that it may not read.
+  const showsUse = viewer === undefined && !plan.onlyBroken && !options.againstEmpty;
+  const omitUnusedTechniques = showsUse ? await createTechniqueFilter(view, change) : undefined;
+  const run: ComparisonRun = {
+    ...plan,
+    ...masks,
+    comparer,
+    exactComparer,
+    loader,
+    omitUnusedTechniques,
+    tally,
+    validator,
+    pause,
+  };
   for (const member of hypotheticalMembers) {
     notifyWatcher(run, member, []);
     await pause();
@@ -106,7 +121,7 @@ export async function compareAll(
   const runaways = await findRunaways(run);
   tally.add('nobody', runaways);
   const newMinionOutcomes = comparer.compare(comparer.getGroups([[], []]));
-  tally.add('new', newMinionOutcomes);
+  tally.add('new', omitUnusedTechniques?.(newMinionOutcomes) ?? newMinionOutcomes);
   await validator.validateNewMinion(newMinionOutcomes);
   const hasRunaway = runaways.some(({ broken }) => broken.length > 0);
   await compareExistingMinions(run, hasRunaway);
@@ -248,8 +263,9 @@ function compareMinion(
   const allOutcomes = comparer.compare(groups, ownScope, grains);
   const merges = { member, groups, ownScope };
   const outcomes = viewerMask?.maskOutcomes(merges, allOutcomes, run) ?? allOutcomes;
+  const shown = run.omitUnusedTechniques?.(outcomes, member) ?? outcomes;
   // These rows bypass `notifyWatcher`, so that they change neither what an approval covers nor its limits.
-  const isAffected = tally.add({ minion: key }, [...outcomes, ...joined], coverage?.createCounter(minion));
+  const isAffected = tally.add({ minion: key }, [...shown, ...joined], coverage?.createCounter(minion));
   if (!run.onlyBroken && viewerMask?.isPartial(member)) {
     if (isAffected) tally.addWithheldInPart();
     else if (viewerMask.mayChange(merges)) tally.addWithheld(1);
@@ -257,13 +273,13 @@ function compareMinion(
   if (outcomes.some(({ broken }) => broken.length > 0)) options.onBroken?.(scope);
   validator.add(minion, authorMask?.omitProbingChecks(merges, outcomes) ?? outcomes);
   warningFinder?.add(groups[0]?.scopes[1] ?? [], ownScope?.[1]);
-  notifyWatcher(run, member, outcomes, ownScope, grains);
+  notifyWatcher(run, member, shown, ownScope, grains);
 }
 
 function notifyWatcher(
   run: ComparisonRun,
   member: ComparedMinion,
-  outcomes: PillarComparison[],
+  outcomes: readonly PillarComparison[],
   ownScope?: BeforeAfter<ScopePillars>,
   grains?: BeforeAfter<ValueObject>,
 ): void {

@@ -9,6 +9,8 @@ import {
   putMasterEnvs,
   putMinion,
 } from '../../test/narrow-estate.ts';
+import { findEffects } from './effects.ts';
+import { createReferenceCache } from './reference-cache.ts';
 import { listTechniqueUserKeys } from './technique-users.ts';
 
 const NAME = 'technique/banner/1.0';
@@ -59,4 +61,36 @@ test('a changed technique reaches the minions whose directives may name it, or e
   assert.equal(await listUsersAfter(update()), 'all');
   await estate.write([master]);
   assert.equal(await listUsersAfter(remove(pid)), '');
+});
+
+test('the effects of a technique count only the minions whose directives may name it', async () => {
+  await using estate = await openTestEstate();
+  await estate.write([
+    putMasterEnvs(['dev'], 'absent'),
+    putCollection('eu', undefined, 'absent'),
+    putCollection('web', 'eu', 'absent'),
+    putMinion('web.example', ['web'], 'absent'),
+    putMinion('db.example', [], 'absent'),
+    putMinion('idle.example', [], 'absent'),
+    createPillar('eu', 'directive/a', { technique: 'banner/1.0' }),
+    createPillar('base', 'directive/other', { technique: 'banner/2.0' }),
+  ]);
+  const references = createReferenceCache(estate.store);
+  const listRecipients = async (...mutations: Mutation[]) => {
+    const { affected, changes } = await findEffects(estate.store, references, mutations);
+    const row = changes.find(({ path }) => path.includes('banner'));
+    return [affected, row?.minions.join(), row?.new_minion];
+  };
+  const technique = createPillar('base', NAME, TECHNIQUE);
+  const createDirective = (scope: string) => createPillar(scope, 'directive/b', { technique: 'banner/1.0' });
+  const everyone = [3, 'm/db.example,m/idle.example,m/web.example', true];
+  assert.deepEqual(await listRecipients(technique), [1, 'm/web.example', false]);
+  assert.deepEqual(await listRecipients(technique, createDirective('db.example')), [
+    2,
+    'm/db.example,m/web.example',
+    false,
+  ]);
+  assert.deepEqual(await listRecipients(technique, createDirective('base')), everyone);
+  assert.deepEqual(await listRecipients(technique, createDirective('dev')), everyone);
+  assert.deepEqual(await listRecipients(createPillar('base', NAME, { malformed: true })), everyone);
 });

@@ -1,7 +1,8 @@
 // Narrows a change to techniques down to the minions that it can affect. A technique is part of a minion's pillar only
 // through a directive, since no reference may point to it, and a change to a directive has an event of its own.
-import { type AffectedTarget, parseEnv, parseServiceKey } from '@colonnade/contracts';
+import { type AffectedTarget, minionEnv, parseEnv, parseServiceKey } from '@colonnade/contracts';
 import {
+  type BatchLookups,
   type EstateStore,
   type PillarRecord,
   readHasVetoHook,
@@ -11,6 +12,9 @@ import { BASE_ENV } from '@colonnade/merge';
 import { parsePolicyDefinition } from '@colonnade/policies';
 import { isMapping } from '@colonnade/value';
 import { formatMinionKey, includeDescendants } from '../minions/reach.ts';
+import type { ComparedMinion } from './affected-minions.ts';
+import type { PillarComparison } from './compare.ts';
+import { listBranchScopes, type RecordDiff } from './estate-diff.ts';
 import { compareInStoreOrder } from './secret-users.ts';
 
 type Changes = Extract<AffectedTarget, { kind: 'users' }>['changes'];
@@ -29,10 +33,9 @@ export async function listTechniqueUserKeys(
   const hasVetoHook = await readHasVetoHook(store);
   if ((await store.listMasters()).some((master) => servesGenerations(master, hasVetoHook))) return undefined;
 
-  const mayUse = ({ isSecret, value }: PillarRecord) =>
-    isSecret ||
-    (isMapping(value) && typeof value.technique === 'string' && names.has(`technique/${value.technique}`));
-  const directives = (await pickWithPrefix(store, 'directive/')).filter(mayUse);
+  const directives = (await pickWithPrefix(store, 'directive/')).filter((directive) =>
+    mayUse(directive, names),
+  );
   const envs = directives.map(({ pillarenv }) => parseEnv(pillarenv));
   if (envs.some(({ kind }) => kind === 'plain')) return undefined;
   const ids = envs.flatMap((env) => (env.kind === 'collection' ? env.collectionId : []));
@@ -44,6 +47,52 @@ export async function listTechniqueUserKeys(
   const keys = [...new Set([...members, ...owners])];
   // A service has no generations.
   return keys.filter((key) => parseServiceKey(key) === undefined).sort(compareInStoreOrder);
+}
+
+/** Without a member, it filters the outcomes of a new minion that has no memberships. */
+export type TechniqueFilter = (
+  outcomes: readonly PillarComparison[],
+  member?: ComparedMinion,
+) => readonly PillarComparison[];
+
+/** Returns a function that leaves out the changed techniques that none of a minion's directives may name. */
+export async function createTechniqueFilter(
+  view: BatchLookups,
+  { pillars: { removed, added }, fleets }: RecordDiff,
+): Promise<TechniqueFilter> {
+  const changed = [...removed, ...added].filter(({ name }) => name.startsWith('technique/'));
+  if (changed.length === 0) return (outcomes) => outcomes;
+  const readWithAdded = async (prefix: string) => [
+    ...(await pickWithPrefix(view, prefix)),
+    ...added.filter(({ name }) => name.startsWith(prefix)),
+  ];
+  const layers = Map.groupBy(await readWithAdded('technique/'), ({ name }) => name);
+  const directives = await readWithAdded('directive/');
+  const scopesByName = new Map<string, Set<string>>();
+  for (const { name } of changed) {
+    const names = new Set([name]);
+    const scopes = directives
+      .filter((directive) => mayUse(directive, names))
+      .map(({ pillarenv }) => pillarenv);
+    if (layers.get(name)?.every(isTechnique) && scopes.every((scope) => parseEnv(scope).kind !== 'plain'))
+      scopesByName.set(name, new Set(scopes));
+  }
+  return (outcomes, member) => {
+    const scopes = listBranchScopes(fleets, member?.collections.flat() ?? []);
+    if (member !== undefined) scopes.push(minionEnv(member.minion.id, member.minion.master));
+    return outcomes.filter(({ name }) => {
+      const directiveScopes = scopesByName.get(name);
+      return directiveScopes === undefined || scopes.some((scope) => directiveScopes.has(scope));
+    });
+  };
+}
+
+/** @param names those of the techniques' pillars */
+function mayUse({ isSecret, value }: PillarRecord, names: ReadonlySet<string>): boolean {
+  return (
+    isSecret ||
+    (isMapping(value) && typeof value.technique === 'string' && names.has(`technique/${value.technique}`))
+  );
 }
 
 /** Returns the pillars' names, or undefined unless only directives can see them, before and after the changes. */
@@ -72,7 +121,7 @@ function isTechnique({ name, pillarenv, isSecret, value }: PillarRecord): boolea
   return typeof definition === 'object' && definition.kind === 'technique';
 }
 
-function pickWithPrefix(store: EstateStore, begins: string): Promise<readonly PillarRecord[]> {
+function pickWithPrefix(store: BatchLookups, begins: string): Promise<readonly PillarRecord[]> {
   const name = { from: begins, upTo: `${begins}\u{10ffff}`, begins };
   return store.pickPillars({ tgtType: ['root', 'collection', 'minion'], name });
 }
