@@ -65,7 +65,8 @@ export async function prepareApply(
   const written = summarizeChanges(await describeChanges(estate.store, outcome?.records ?? []));
   const applied = endProposal({ ...proposal, ...written, plainPlaces: undefined }, 'applied', appliedBy);
   const proposalWrite = buildProposalWrite(applied, { type: 'proposal.applied', by: appliedBy });
-  const sharedGuard = { kind: 'scope.requireSharedUnchanged', since: clock.tick } as const;
+  const includesTasks = plan.facts?.includesTasks ?? false;
+  const sharedGuard = { kind: 'scope.requireSharedUnchanged', since: clock.tick, includesTasks } as const;
   const scopeGuards = (plan.facts?.unguarded ?? [])
     .slice(0, LIMITS.proposalChanges)
     .map((pillarenv) => ({ kind: 'scope.requireUnchanged', pillarenv, since: clock.tick }) as const);

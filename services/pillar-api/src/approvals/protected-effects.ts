@@ -63,6 +63,8 @@ export type ProtectedMinionEffects = {
   notes: string[];
   /** The scopes of the individual minions that become protected. Until then, writing to them needs no approval. */
   unguarded: string[];
+  /** Whether the hash depends on the live tasks, which need no approval until they reach a protected minion. */
+  includesTasks: boolean;
 };
 
 type Deps = {
@@ -202,6 +204,7 @@ async function createFactCollector(
       morePaths: [...changedResult.omitted.union(enteringResult.omitted)].slice(0, LIMITS.proposalPaths),
       pathCount: changedResult.paths.union(enteringResult.paths).size,
       unguarded,
+      includesTasks: gains !== undefined,
     };
   }
 }

@@ -251,7 +251,7 @@ test('a proposal is applied only if no shared scope has changed since it was pla
   const { change } = await prepareApply(deps as never, proposal, plan, buildReviewer(author) as never);
   assert.deepEqual(
     change.proposal?.ending?.mutations.filter(({ kind }) => kind !== 'proposal.put'),
-    [{ kind: 'scope.requireSharedUnchanged', since: 7 }],
+    [{ kind: 'scope.requireSharedUnchanged', since: 7, includesTasks: false }],
   );
 });
 
