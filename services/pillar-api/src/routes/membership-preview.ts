@@ -1,3 +1,5 @@
+import { minionTarget } from '@colonnade/contracts';
+import { catchForbiddenError, requirePermissionOn } from '../auth/rights.ts';
 import { requireCollections } from '../explain/preview-changes.ts';
 import { createExplainGuard, requireTeamMinion } from '../explain/team-guard.ts';
 import { implement, type Route } from '../http/route.ts';
@@ -19,7 +21,12 @@ export function membershipPreviewRoutes({ estate }: RouteDeps): readonly Route[]
       const preview = await previewPlacements(estate, principal.sub, minions, guard && principal.access);
       // A rule may add a collection that the team can't read, and the warnings could describe it.
       for (const minion of preview.minions) guard?.requireMemberships(minion);
-      return { body: { warnings: preview.warnings } };
+      const denial = await catchForbiddenError(async () => {
+        for (const { master, minion_id: id } of minions)
+          await requirePermissionOn(principal, 'minion:write', minionTarget(id, master));
+      });
+      const denials = denial === undefined ? [] : [`you can't save this yourself: ${denial.message}`];
+      return { body: { warnings: [...denials, ...preview.warnings] } };
     }),
   ];
 }
