@@ -59,6 +59,7 @@ export const FORCEABLE: ReadonlySet<string> = new Set([
   'DELETE /collections/:id/rule',
   'PUT /masters/:id',
   'PUT /masters/:master/minions/:id',
+  'POST /masters/:master/minions/:id/move',
   'POST /estate-files/plan',
   'POST /estate-files/apply',
 ]);

@@ -449,6 +449,46 @@ test('a large audience is summed up from its possible users, its overrides and o
   await assertSummary(448, 252);
 });
 
+test('a minion that is renamed or moved keeps the secrets that it uses', async () => {
+  const move = (from: string, to: object, query = '') => change(`POST /masters/${from}/move${query}`, to);
+  await sendOk(admin, 'POST /masters', { id: 'm3', envs: ['stage'] });
+  await sendOk(admin, 'POST /masters', { id: 'm4', envs: [] });
+  await sendOk(admin, 'POST /collections', { id: 'staging', name: 'staging' });
+  await assertChanged('PUT /collections/staging/rule', {
+    field: 'minion_id',
+    op: 'glob',
+    pattern: 'stage-*',
+  });
+  await sendOk(admin, 'PUT /masters/m1/minions/stage-1', { collections: [] }, IF_ABSENT);
+  await compile('stage-1');
+  await create('bank/key', { tgt_type: 'root' });
+  await create('bank/key', inCollection('staging'));
+  await create('bank/own', onHost('stage-1'));
+  const recipe = { '!generate': { type: 'password', per: 'minion' } };
+  await create('bank/generated', inCollection('staging'), { outline: recipe });
+  await compile('stage-1', 'bank/key', 'bank/own', 'bank/generated');
+  await assertCutOff(
+    move('m1/minions/stage-1', { id: 'qa-1' }),
+    /bank\/key would fall back to a wider value on m1\/stage-1/u,
+  );
+  assert.equal((await move('m1/minions/stage-1', { id: 'stage-2' })).detail, undefined);
+
+  await create('bank/url;env=stage', inCollection('staging'));
+  await compile('stage-2', 'db/password');
+  await assertCutOff(move('m1/minions/stage-2', { master: 'm3' }), /db\/password would fail on m1\/stage-2/u);
+  await create('db/password', onHost('stage-2'));
+  await compile('stage-2', 'bank/key', 'bank/own', 'bank/url;env=stage');
+  assert.equal((await move('m1/minions/stage-2', { master: 'm3' })).detail, undefined);
+  await compileAll([{ master: 'm3', id: 'stage-2' }], ['bank/url;env=stage']);
+  await assertCutOff(move('m3/minions/stage-2', { master: 'm4' }), /bank\/url in stage would fail/u);
+  assert.equal((await move('m3/minions/stage-2', { master: 'm4' }, '?force=true')).detail, undefined);
+
+  await compileAll([{ master: 'm4', id: 'stage-2' }], ['bank/key']);
+  const { id } = await move('m4/minions/stage-2', { id: 'stage-3' }, '?propose=true');
+  assert.equal((await sendOk(admin, `GET /proposals/${id}/effects`)).problem, undefined);
+  await assertCutOff(move('m4/minions/stage-2', { id: 'qa-1' }, '?propose=true'), /bank\/key/u);
+});
+
 test("a protection holds a change to an environment's value, and to its master's environments", async () => {
   const pid = await create('zone/token;env=stage', inCollection('zone'));
   await createToken(admin, 'lead', 'editor');
@@ -465,4 +505,13 @@ test("a protection holds a change to an environment's value, and to its master's
       /zone\/token;env=stage/u,
     );
   }
+});
+
+test('a preview of memberships says if the caller may not save them', async () => {
+  const body = { minions: [{ master: 'm1', minion_id: 'web-1', collections: ['web', 'monitoring'] }] };
+  const viewer = await createToken(admin, 'onlooker', 'viewer');
+  const preview = async (user: ApiUser) =>
+    String((await sendOk(user, 'POST /minions/preview', body)).warnings);
+  assert.match(await preview(viewer), /you can't save this yourself: .*minion:write/u);
+  assert.doesNotMatch(await preview(admin), /minion:write/u);
 });

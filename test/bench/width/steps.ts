@@ -158,7 +158,7 @@ const chapters = {
     'minion rename east t07-new.example t07-newer.example --yes',
     'master create north',
     'master set north --env prod --yes',
-    'minion move east t07-newer.example north',
+    'minion move east t07-newer.example north --force',
     {
       line: 'inventory delete north stray.example --yes',
       prepare: 'colonnade inventory send north stray.example --file inventory.json',

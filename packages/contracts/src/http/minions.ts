@@ -213,6 +213,7 @@ export const MINION_OPERATIONS = [
     team: 'own',
     reviewable: true,
     params: zMinionPathParams,
+    query: zForceQuery,
     body: zMinionMove,
     answer: zMinionView,
     fields: {

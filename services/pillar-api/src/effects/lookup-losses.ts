@@ -11,7 +11,7 @@ import type { EstateStore, EstateView, Mutation, PillarRecord } from '@colonnade
 import { BASE_ENV, type LookupResolution, listReferencedNames } from '@colonnade/merge';
 import { formatMinionKey } from '../minions/reach.ts';
 import { createMinionLookupReader, readPossibleUsers, type SecretUseStore } from '../minions/secret-use.ts';
-import { streamSelectedMinions } from './affected-minions.ts';
+import { type ComparedMinion, streamSelectedMinions } from './affected-minions.ts';
 import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
 import { resolveLookupInScopes } from './environment-lookups.ts';
 import { listBranchScopes, listMovedCollections, type RecordDiff, readRecordDiff } from './estate-diff.ts';
@@ -24,17 +24,22 @@ import {
   type ReferenceGraph,
   toSharedName,
 } from './reference-graph.ts';
+import type { MinionMemberships } from './simulate-mutations.ts';
 
 type LossKind = 'fails' | 'falls_back' | 'overridden';
 
 /** `isListed` is false for an environment that the master doesn't list, and if `env` is missing. */
 export type LookupLoss = Lookup & { kind: LossKind; minion: string; isAssumed: boolean; isListed: boolean };
 
+type MinionMove = { before: MinionMemberships; after: MinionMemberships };
+
 type LossOptions = {
   /** Checks only the minions and the pillars that a caller may read, and assumes that other pillars have every name. */
   canRead?: ((place: Place) => boolean) | undefined;
   /** Counts an override only for recorded lookups, so that a caller can't try names to find other people's secrets. */
   isForOutsider?: boolean;
+  /** The minion that the mutations rename or move to another master. Its losses are listed under its old name. */
+  move?: MinionMove | undefined;
   signal?: AbortSignal | undefined;
 };
 
@@ -46,12 +51,12 @@ export async function findLookupLosses(
   store: SecretUseStore & Pick<EstateStore, 'openView'>,
   graph: ReferenceGraph,
   mutations: readonly Mutation[],
-  { canRead, isForOutsider = false, signal }: LossOptions = {},
+  { canRead, isForOutsider = false, move, signal }: LossOptions = {},
 ): Promise<LookupLoss[]> {
   await using view = await store.openView();
   const diff = await readRecordDiff(view, mutations);
   const graphs = [graph, buildReferenceGraph(diff.pillars.added)];
-  const endangered = await readEndangeredNames(view, diff, mutations, graphs);
+  const endangered = await readEndangeredNames(view, diff, mutations, graphs, move);
   const candidates = [...findReachableNames(graphs, 'referrers', endangered)].filter(getLookupName);
   if (candidates.length === 0) return [];
   const readContexts = createLookupScopeReader(
@@ -95,19 +100,27 @@ export async function findLookupLosses(
   );
   const selectUsers = (collections: readonly string[] | undefined) =>
     readPossibleUsers(store, candidateNames, collections);
-  for await (const page of streamSelectedMinions(view, diff, changedScopes, selectUsers)) {
+  async function* streamMinions(): AsyncGenerator<ComparedMinion[]> {
+    if (move !== undefined) {
+      const { before, after } = move;
+      yield [{ minion: after, stored: before, collections: [before.collections, after.collections] }];
+    }
+    yield* streamSelectedMinions(view, diff, changedScopes, selectUsers);
+  }
+  for await (const page of streamMinions()) {
     const members = page.filter(
-      ({ minion, stored }) =>
+      ({ stored }) =>
         stored !== undefined &&
-        !isServiceMember(minion) &&
-        canRead?.(minionTarget(minion.id, minion.master)) !== false,
+        !isServiceMember(stored) &&
+        canRead?.(minionTarget(stored.id, stored.master)) !== false,
     );
     const suspects = [];
     for (const { member, context, shared } of await readContexts(members)) {
       if (!lostByContext.has(shared)) lostByContext.set(shared, await findLostNames(shared));
       const ownScopes = context.scopes.flatMap((side, i) => side.slice(shared.scopes[i]?.length));
       const names = [lostByContext.get(shared) ?? new Set<string>(), listCandidates(ownScopes)];
-      if (names.some(({ size }) => size > 0)) suspects.push({ minion: member.minion, context, names });
+      const minion = member.stored ?? member.minion;
+      if (names.some(({ size }) => size > 0)) suspects.push({ minion, context, names });
     }
     const uses = await readLookups(suspects.map(({ minion }) => minion));
     for (const [i, { minion, context, names }] of suspects.entries()) {
@@ -133,6 +146,7 @@ async function readEndangeredNames(
   { pillars, fleets, minions }: RecordDiff,
   mutations: readonly Mutation[],
   graphs: readonly ReferenceGraph[],
+  move: MinionMove | undefined,
 ): Promise<Set<string>> {
   // A new value matters only if it meets a value for an environment, under its own name or through a reference.
   const added = pillars.added.filter(({ name }) =>
@@ -150,6 +164,11 @@ async function readEndangeredNames(
   for (const [key, minion] of minions[1]) {
     const ids = [minions[0].get(key)?.collections, minion?.collections] as const;
     if (ids[0] && ids[1]) memberships.set(ids.join(';'), [ids[0], ids[1]]);
+  }
+  if (move !== undefined) {
+    const ids = [move.before.collections, move.after.collections] as const;
+    memberships.set(ids.join(';'), ids);
+    endangersEnvs ||= move.before.master !== move.after.master;
   }
   const scopes = new Set<string>();
   for (const ids of memberships.values()) {

@@ -41,12 +41,15 @@ export function createLookupScopeReader(
     createCollectionFilter(tree, (scope) => sharedScopes[i].has(scope)),
   );
 
-  function findShared(master: string, collections: ComparedMinion['collections']): LookupContext {
+  function findShared(
+    masters: BeforeAfter<string>,
+    collections: ComparedMinion['collections'],
+  ): LookupContext {
     const names = mapBeforeAfter(fleets, ({ tree }, i) => {
-      const minion = { master, id: '', collections: collections[i] };
+      const minion = { master: masters[i], id: '', collections: collections[i] };
       return resolveScopes(AUTO_ENV, minion, tree).scopes.filter((scope) => sharedScopes[i].has(scope));
     });
-    const masterEnvs = mapBeforeAfter(fleets, ({ envs }) => envs.get(master) ?? []);
+    const masterEnvs = mapBeforeAfter(fleets, ({ envs }, i) => envs.get(masters[i]) ?? []);
     return byScopes.getOrInsertComputed(JSON.stringify([names, masterEnvs]), () => ({
       scopes: mapBeforeAfter(names, (side, i) => side.flatMap((scope) => sharedScopes[i].get(scope) ?? [])),
       masterEnvs,
@@ -59,17 +62,26 @@ export function createLookupScopeReader(
     for (const scope of unread) loaded.add(scope);
     for (const [i, side] of (await read(unread)).entries())
       for (const [scope, records] of side) sharedScopes[i]?.set(scope, records);
-    const toScope = ({ minion }: ComparedMinion) => minionEnv(minion.id, minion.master);
-    const ownScopes = mapBeforeAfter(await read(page.map(toScope)), (side) => new Map(side));
+    const ownNames = new Set(page.flatMap(listOwnScopes));
+    const ownScopes = mapBeforeAfter(await read([...ownNames]), (side) => new Map(side));
     return page.map((member) => {
-      const { master } = member.minion;
+      const masters = mapBeforeAfter(getIdentities(member), ({ master }) => master);
       const collections = mapBeforeAfter(member.collections, (side, i) => side.filter(addsLayers[i]));
-      const key = [master, ...collections].join(';');
-      const shared = byMemberships.getOrInsertComputed(key, () => findShared(master, collections));
-      const own = mapBeforeAfter(ownScopes, (side) => side.get(toScope(member)));
+      const key = [...masters, ...collections].join(';');
+      const shared = byMemberships.getOrInsertComputed(key, () => findShared(masters, collections));
+      const own = mapBeforeAfter(listOwnScopes(member), (scope, i) => ownScopes[i].get(scope));
       if (own.every((scope) => scope === undefined)) return { member, shared, context: shared };
       const scopes = mapBeforeAfter(shared.scopes, (side, i) => side.concat(own[i] ?? []));
       return { member, shared, context: { ...shared, scopes } };
     });
   };
+}
+
+/** The sides have different names only for a minion that is renamed or moved. */
+function getIdentities({ minion, stored = minion }: ComparedMinion): BeforeAfter<ComparedMinion['minion']> {
+  return [stored, minion];
+}
+
+function listOwnScopes(member: ComparedMinion): BeforeAfter<string> {
+  return mapBeforeAfter(getIdentities(member), ({ id, master }) => minionEnv(id, master));
 }

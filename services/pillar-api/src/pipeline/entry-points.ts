@@ -73,7 +73,7 @@ export const ENTRY_POINT_RULES: Readonly<Record<ChangeEntryPoint, EntryPointRule
   },
   minion: {
     changes: 'moving, renaming or deleting a minion',
-    except: { ...REPORT, lookupLoss: 'skip', lookupStorage: 'skip', membershipLimit: 'warn' },
+    except: { ...REPORT, lookupStorage: 'skip', membershipLimit: 'warn' },
   },
   task: { changes: 'tasks, templates and their defaults', except: SKIP, saltNames: 'written' },
   // A rotated value has the same shape as the old one.

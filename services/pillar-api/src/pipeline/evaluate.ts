@@ -11,7 +11,7 @@ import {
   type PillarRecordChange,
 } from '../estate/pipeline-types.ts';
 import type { ChangeCheckDeps, CheckSubject } from './checks/check.ts';
-import { assessLookupRisk } from './checks/lookup-loss.ts';
+import { listLookupRisks } from './checks/lookup-loss.ts';
 import { canForceBreakingChange, FORCIBLE_CHECKS, toForceDenial } from './checks/permissions.ts';
 import { assertChecksPassed, runChangeChecks } from './checks/run.ts';
 import type { MinionComparisonDeps } from './compare.ts';
@@ -164,7 +164,7 @@ export async function checkEffectsOnMinions(
       signal: change.signal,
       onWarnings: (newWarnings) => results.warnings.push(...newWarnings),
     });
-  const lookupRisks = verdicts.lookupLoss === 'refuse' ? fullWrite.records.filter(assessLookupRisk) : [];
+  const lookupRisks = verdicts.lookupLoss === 'refuse' ? listLookupRisks(door, fullWrite.records) : [];
   const basis = mergeWriteBases(
     computeWriteBasis({ ...comparison, records: fullWrite.records, claimsAll, verdicts }),
     computeLookupBasis({ clock: comparison.clock, records: lookupRisks, claimsAll }, hasComparedLookups),

@@ -10,12 +10,18 @@ import type { Run } from './run.ts';
  * already broken, one that gets another of the minion's values although its earlier one is still there, and one whose
  * environment's value is overridden by a shared one.
  */
-export function findCutOff(uses: Run['uses'], before: Estate, after: Estate) {
+export function findCutOff(
+  uses: Run['uses'],
+  before: Estate,
+  after: Estate,
+  { kind, args }: { kind: string; args: object },
+) {
+  const move = kind === 'moveMinion' ? (args as { minion: string; to: string }) : undefined;
   const certain: string[] = [];
   const possible: string[] = [];
   for (const [key, use] of uses) {
     const from = viewMinions(before)[key];
-    const to = viewMinions(after)[key];
+    const to = viewMinions(after)[key === move?.minion ? move.to : key];
     if (from === undefined || to === undefined || from === to) continue;
     const had = Object.values(before.pillars).filter(({ scope }) => from.auto.scopes.includes(scope));
     const isGone = (pillar: Pillar) =>

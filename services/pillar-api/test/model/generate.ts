@@ -71,7 +71,10 @@ export function createStepGenerator(run: Run, seed: number): (n: number) => Step
       return { ...draft, n, user: TRUSTED_USER, way: 'direct' };
     const ways: Way[] = ['direct'];
     if (isBreaking && draft.kind.endsWith('Pillar')) ways.push('force');
-    if (FORCEABLE.has(String(operation.routes[0])) && findCutOff(run.uses, before, after).certain.length > 0)
+    if (
+      FORCEABLE.has(String(operation.routes[0])) &&
+      findCutOff(run.uses, before, after, draft).certain.length > 0
+    )
       ways.push('force', 'force');
     if (isReviewable && isHeld && chance(0.88))
       return { ...draft, n, user, way: user === 'admin' && chance(0.5) ? 'emergency' : 'propose' };

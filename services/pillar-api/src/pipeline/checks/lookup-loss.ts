@@ -13,7 +13,11 @@ import { BASE_ENV } from '@colonnade/merge';
 import { describeFieldPath } from '@colonnade/value/outline';
 import { findLookupLosses, type LookupLoss } from '../../effects/lookup-losses.ts';
 import { findReferenceTargets } from '../../effects/reference-graph.ts';
-import type { RecordChange } from '../../estate/pipeline-types.ts';
+import {
+  type ChangeEntryPoint,
+  filterChangesByKind,
+  type RecordChange,
+} from '../../estate/pipeline-types.ts';
 import { type ChangeCheck, type ChangeCheckDeps, type CheckSubject, getVisiblePillarNames } from './check.ts';
 import { readParentChange } from './tree-change.ts';
 
@@ -46,8 +50,8 @@ async function findAndDescribeLosses(
   { store, references }: ChangeCheckDeps,
   subject: CheckSubject,
 ): Promise<string | undefined> {
-  const { records, mutations, signal } = subject;
-  const risks = new Set(records.map(assessLookupRisk));
+  const { door, records, mutations, signal } = subject;
+  const risks = new Set(listLookupRisks(door, records).map(assessLookupRisk));
   if (!risks.has('always') && !risks.has('with_envs')) return undefined;
   const graph = await references();
   const canRead = await readCallerFilter(store, subject);
@@ -56,15 +60,31 @@ async function findAndDescribeLosses(
     graph.lookupValues.size > 0 || (canRead !== undefined && records.some(({ kind }) => kind === 'pillar'));
   if (!hasSecrets || (!risks.has('always') && graph.envValues.size === 0)) return undefined;
   subject.onLookupsCompared?.();
-  const visible = await findLookupLosses(store, graph, mutations, { canRead, signal });
+  const move = findMinionMove(door, records);
+  const visible = await findLookupLosses(store, graph, mutations, { canRead, move, signal });
   if (visible.length > 0) return describeLosses(visible);
   if (canRead === undefined) return undefined;
-  const withheld = await findLookupLosses(store, graph, mutations, { isForOutsider: true, signal });
+  const withheld = await findLookupLosses(store, graph, mutations, { isForOutsider: true, move, signal });
   return withheld.length === 0 ? undefined : 'you may not see these minions, or this secret';
 }
 
+/** Returns the records that can cost a lookup. */
+export function listLookupRisks(door: ChangeEntryPoint, records: readonly RecordChange[]): RecordChange[] {
+  const move = findMinionMove(door, records);
+  return (move === undefined ? records : [...records, move]).filter(assessLookupRisk);
+}
+
+/** A rename or a move deletes one record and writes another. Returns them as one change, since the host stays the same. */
+function findMinionMove(door: ChangeEntryPoint, records: readonly RecordChange[]) {
+  if (door !== 'minion') return undefined;
+  const minions = filterChangesByKind(records, 'minion');
+  const before = minions.find(({ after }) => after === undefined)?.before;
+  const arrival = minions.find(({ after }) => after !== undefined);
+  return before && arrival?.after && { ...arrival, before, after: arrival.after };
+}
+
 /** Tells from a record alone whether it can cost a lookup. Some can only where names have values for environments. */
-export function assessLookupRisk(record: RecordChange): 'always' | 'with_envs' | undefined {
+function assessLookupRisk(record: RecordChange): 'always' | 'with_envs' | undefined {
   if (record.kind === 'pillar') {
     const { before, after } = record;
     const isInPlace = before?.name === after?.name && before?.pillarenv === after?.pillarenv;
@@ -82,6 +102,7 @@ export function assessLookupRisk(record: RecordChange): 'always' | 'with_envs' |
       const had = new Set(record.before.collections);
       const has = new Set(record.after.collections);
       if (!had.isSubsetOf(has)) return 'always';
+      if (record.before.master !== record.after.master) return 'with_envs';
       return [...had].join() === [...has].join() ? undefined : 'with_envs';
     }
     case 'collection':

@@ -7,13 +7,13 @@ import type { Run } from '../run.ts';
 import { isScoped, listTeamsOf } from '../users.ts';
 import type { Invariant } from './invariant.ts';
 
-/** A host's own grains, and its departure, are never refused. */
-const EXEMPT_KINDS = ['sendGrains', 'deleteGrains', 'moveMinion', 'deleteMinion'];
+/** A host's own grains, and its deletion, are never refused. */
+const EXEMPT_KINDS = ['sendGrains', 'deleteGrains', 'deleteMinion'];
 
 export const usersAreNotCutOff: Invariant =
   () =>
   ({ step, cause, before, after, intended, previous, response, count }) => {
-    const { certain, possible } = findCutOff(previous.uses, before, intended);
+    const { certain, possible } = findCutOff(previous.uses, before, intended, cause);
     const isExempt = EXEMPT_KINDS.includes(cause.kind);
     const isWaived = step.way === 'force' || (step.way === 'emergency' && !('repository' in step.args));
     if (
