@@ -26,7 +26,7 @@ export const ERROR_REASONS = {
   breaks_references: { summary },
   /** The change would give a certificate a name that its CA refuses. `force` writes it anyway. */
   breaks_certificates: { summary },
-  /** A minion's lookup of a secret would fail, or fall back to a wider value. `force` writes it anyway. */
+  /** A minion's lookup of a secret would fail, or get the wrong value. `force` writes it anyway. */
   breaks_lookups: { summary },
   /** The change would leave a merged pillar that violates a schema. */
   breaks_schema: {},

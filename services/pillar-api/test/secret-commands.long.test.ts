@@ -97,7 +97,7 @@ test("an environment's value is not stored unnoticed where the shared one would 
   assert.match(await run('secret get pay/key --master m1', 3), /it is in collection web/u);
   assert.match(await run('secret create pay/key', 5), /colonnade secret replace/u);
   assert.doesNotMatch(await run('secret create pay/key --env prod'), /warning/u);
-  assert.match(await run('secret create pay/key --env stage --master m1'), /warning: .*collection web/u);
+  assert.match(await run('secret create pay/key --env stage --master m1', 5), /no minion would get/u);
 });
 
 test("a name's merge options apply to an environment's value in an explanation", async () => {

@@ -1,4 +1,4 @@
-// A secret that is invalid is refused when it is written.
+// A secret that is invalid, or that no minion would get, is refused when it is written.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import {
@@ -33,8 +33,8 @@ after(() => teams[Symbol.asyncDispose]());
 
 const setSchema = (name: string, schema: object) =>
   sendOk(admin, `PUT /schemas/${encodeURIComponent(`root:${name}`)}`, { schema }, IF_ABSENT);
-const create = (name: string, content: object, place: object = IN_WEB) =>
-  sendAs(admin, 'POST /pillars', { ...place, name, ...content });
+const create = (name: string, content: object, place: object = IN_WEB, query = '') =>
+  sendAs(admin, `POST /pillars${query}`, { ...place, name, ...content });
 const withPassword = (password: string | null, port: unknown = 1) => ({
   outline: { port, password: { '!secret': password } },
 });
@@ -93,4 +93,22 @@ test("a schema can't be used to guess a stored secret", async () => {
   await setSchema('stored', SCHEMA);
   await setSchema('stored_whole', SCHEMA);
   await sendOk(admin, `PUT /pillars/${pid}/outline`, withPassword(null, { '!secret': 2 }), IF_MATCH_ANY);
+});
+
+test("an environment's value is refused if every minion would get a narrower shared value", async () => {
+  const name = 'colonnade_secret/pay';
+  const stage = `${name};env=stage`;
+  const value = { value: 'v' };
+  const inLinux = { ...IN_WEB, collection_id: 'linux' };
+  await create(name, value);
+  const shadowed = /no minion would get this value of pay for stage.*collection web/u;
+  assertRefused(await create(stage, value, inLinux), 409, shadowed);
+  const { pid } = await create(stage, value);
+  assertRefused(await sendAs(admin, `POST /pillars/${pid}/move`, inLinux, IF_MATCH_ANY), 409, shadowed);
+  await sendOk(admin, `DELETE /pillars/${pid}`, undefined, IF_MATCH_ANY);
+
+  const forced = await create(stage, value, IN_BASE, '?force=true');
+  await sendOk(admin, `PUT /pillars/${forced.pid}/outline`, { outline: { '!secret': 'w' } }, IF_MATCH_ANY);
+  await sendOk(admin, 'PUT /masters/m1/minions/db-1', { collections: ['db'] }, IF_ABSENT);
+  assert.equal((await create(stage, value, inLinux)).status, 201);
 });

@@ -19,6 +19,7 @@ import {
   type RecordChange,
 } from '../../estate/pipeline-types.ts';
 import { type ChangeCheck, type ChangeCheckDeps, type CheckSubject, getVisiblePillarNames } from './check.ts';
+import { checkNewEnvValues } from './shadowed-env-values.ts';
 import { readParentChange } from './tree-change.ts';
 
 const MAX_LISTED_LOOKUPS = 5;
@@ -35,7 +36,8 @@ export const lookupLossCheck: ChangeCheck = {
   reads: 'minions',
   async run(deps, subject) {
     const description = await findAndDescribeLosses(deps, subject);
-    if (description === undefined) return [];
+    if (description === undefined)
+      return await checkNewEnvValues(deps.store, subject, () => readCallerFilter(deps.store, subject));
     const detail = `this would take a secret from minions that use it: ${description}`;
     const summary = `${detail}. Nothing was written`;
     const error = new ColonnadeError('conflict', `${summary}. To write anyway, add --force (?force=true)`, {
