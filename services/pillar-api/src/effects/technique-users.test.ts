@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { taskTarget } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import {
@@ -13,6 +14,7 @@ import { findEffects } from './effects.ts';
 import { createReferenceCache } from './reference-cache.ts';
 import { listTechniqueUserKeys } from './technique-users.ts';
 
+const TASK_ID = '0123456789abcdef01234567';
 const NAME = 'technique/banner/1.0';
 const TECHNIQUE = {
   instances: 'merged',
@@ -93,4 +95,12 @@ test('the effects of a technique count only the minions whose directives may nam
   assert.deepEqual(await listRecipients(technique, createDirective('base')), everyone);
   assert.deepEqual(await listRecipients(technique, createDirective('dev')), everyone);
   assert.deepEqual(await listRecipients(createPillar('base', NAME, { malformed: true })), everyone);
+
+  const task = { id: TASK_ID, templateId: 'deploy', minions: [], collections: ['web'], expiresAtMs: 9e12 };
+  await estate.write([
+    { kind: 'template.put', expect: 'absent', record: { id: 'deploy', name: 'deploy', schema: null } },
+    { kind: 'task.create', record: task },
+    { kind: 'pillar.create', record: { ...createDirective('base').record, ...taskTarget(TASK_ID) } },
+  ]);
+  assert.deepEqual(await listRecipients(technique), everyone);
 });

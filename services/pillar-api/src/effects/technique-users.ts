@@ -74,8 +74,9 @@ export async function createTechniqueFilter(
     const scopes = directives
       .filter((directive) => mayUse(directive, names))
       .map(({ pillarenv }) => pillarenv);
-    if (layers.get(name)?.every(isTechnique) && scopes.every((scope) => parseEnv(scope).kind !== 'plain'))
-      scopesByName.set(name, new Set(scopes));
+    // A directive in an environment or a task may reach any minion.
+    const isNarrow = scopes.every((scope) => ['collection', 'minion'].includes(parseEnv(scope).kind));
+    if (isNarrow && layers.get(name)?.every(isTechnique)) scopesByName.set(name, new Set(scopes));
   }
   return (outcomes, member) => {
     const scopes = listBranchScopes(fleets, member?.collections.flat() ?? []);
@@ -123,5 +124,5 @@ function isTechnique({ name, pillarenv, isSecret, value }: PillarRecord): boolea
 
 function pickWithPrefix(store: BatchLookups, begins: string): Promise<readonly PillarRecord[]> {
   const name = { from: begins, upTo: `${begins}\u{10ffff}`, begins };
-  return store.pickPillars({ tgtType: ['root', 'collection', 'minion'], name });
+  return store.pickPillars({ tgtType: ['root', 'collection', 'minion', 'task'], name });
 }
