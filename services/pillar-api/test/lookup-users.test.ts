@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { type Lookup, type Place, parseLookupPillarName } from '@colonnade/contracts';
 import { type EstateStore, openSqliteStore, voidSecretUses } from '@colonnade/estate-store';
+import { runInProcess } from '@colonnade/test-support/cli/in-process';
 import {
   type ApiUser,
   apply,
@@ -15,6 +16,7 @@ import {
   sendOk,
 } from '@colonnade/test-support/pillar-api/review-requests';
 import { moveSecrets, startTeamsWorld, type TeamsWorld } from '@colonnade/test-support/pillar-api/teams';
+import { tempDir } from '@colonnade/test-support/temp';
 import { KEYS_PER_QUERY } from '../src/effects/key-batches.ts';
 import { readLookupReach } from '../src/effects/lookup-audience.ts';
 import { findLookupLosses } from '../src/effects/lookup-losses.ts';
@@ -487,6 +489,35 @@ test('a minion that is renamed or moved keeps the secrets that it uses', async (
   const { id } = await move('m4/minions/stage-2', { id: 'stage-3' }, '?propose=true');
   assert.equal((await sendOk(admin, `GET /proposals/${id}/effects`)).problem, undefined);
   await assertCutOff(move('m4/minions/stage-2', { id: 'qa-1' }, '?propose=true'), /bank\/key/u);
+});
+
+test('a move that loses nothing needs no force, and neither does a deletion', async () => {
+  await sendOk(admin, 'POST /masters', { id: 'm5', envs: [] });
+  await sendOk(admin, 'POST /collections', { id: 'm5.secrets', name: 'Secrets of m5' });
+  await assertChanged('PUT /collections/m5.secrets/rule', { field: 'master', op: 'eq', value: 'm5' });
+  await create('both/key');
+  await create('both/key', inCollection('m5.secrets'));
+  await create('m1-only/key');
+  for (const id of ['unseen', 'idle', 'served', 'late', 'retired'])
+    await sendOk(admin, `PUT /masters/m1/minions/${id}`, { collections: [] }, IF_ABSENT);
+  await create('retired/key', onHost('retired'));
+  await compile('idle');
+  await compile('served', 'both/key');
+  await compile('retired', 'm1-only/key');
+  await create('idle/key;env=stage', onHost('idle'));
+  for (const id of ['unseen', 'idle', 'served'])
+    await assertChanged(`POST /masters/m1/minions/${id}/move`, { master: 'm5' });
+
+  const proposal = await change('POST /masters/m1/minions/late/move?propose=true', { master: 'm5' });
+  await compile('late', 'm1-only/key');
+  assertRefused(await apply(admin, proposal.id), 409, /m1-only\/key would fail on m1\/late/u);
+  await assertChanged('DELETE /masters/m1/minions/late');
+
+  await using folder = await tempDir('moves');
+  const env = { COLONNADE_URL: admin.url, COLONNADE_TOKEN: String(admin.token), HOME: folder.path };
+  const run = (line: string) => runInProcess(line.split(' '), { env, cwd: folder.path });
+  assert.match((await run('minion move m1 retired m5')).stderr, /would fail on m1\/retired.*--force/su);
+  assert.equal((await run('minion move m1 retired m5 --force')).code, 0);
 });
 
 test("a protection holds a change to an environment's value, and to its master's environments", async () => {
