@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { collectionTarget, minionTarget, rootTarget } from '@colonnade/contracts';
+import { collectionTarget, minionTarget, rootTarget, taskTarget } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
 import * as h from '@colonnade/test-support/estate-store/harness';
 
@@ -74,6 +74,17 @@ export function testNarrowReads(create: h.CreateHarness): void {
       }
       since += 100;
       await h.assertRefused(store.write(h.batch([requireUnchanged()])), 'precondition_failed');
+    });
+  });
+
+  test('a task counts as a shared scope only on request', async () => {
+    await h.withStore(create, async (store) => {
+      const since = await h.writeTick(store, ...FLEET, h.putTemplate('t1'));
+      const task = h.createTask('job', { minions: [], collections: ['web'] });
+      await h.writeTick(store, task, h.createPillar('command', taskTarget('job')));
+      const guard = { kind: 'scope.requireSharedUnchanged', since } as const;
+      await h.assertRefused(store.write(h.batch([{ ...guard, includesTasks: true }])), 'precondition_failed');
+      await h.writeTick(store, guard, h.createPillar('next'));
     });
   });
 }
