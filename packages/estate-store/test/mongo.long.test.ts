@@ -110,6 +110,25 @@ test("listing root pillars reads no minion's pillars", { skip }, async () => {
   assert.deepEqual([plan.executionStats.nReturned, plan.executionStats.totalDocsExamined], [1, 1]);
 });
 
+test('a page of previous states reads none of the later pages', { skip }, async () => {
+  mongo ??= await startTestMongo();
+  const { url, user, password, freshDatabase } = mongo;
+  const recorder = recordQueries();
+  const timeouts = { selectTimeoutMs: TIMEOUT_MS, writeTimeoutMs: TIMEOUT_MS };
+  const location = { url, user, password, database: freshDatabase(), ...timeouts };
+  await using store = await openMongoStore({ ...location, onCommand: recorder.record });
+  const minions = ['a', 'b', 'c', 'd'].map((id) => h.putMinion('m', id));
+  const tick = await h.writeTick(store, h.putMaster('m'), ...minions);
+  await h.writeTick(store, ...minions.map((minion) => ({ ...minion, expect: tick })));
+  await using view = await store.openView();
+  await view.listStatesSince('minions', 0);
+  const { find } = recorder.list().findLast((query) => query.find.find === 'colonnade_former') ?? {};
+  await using client = connect(mongo);
+  const explain = { ...find, limit: 1 };
+  const plan = await client.db(location.database).command({ explain, verbosity: 'executionStats' });
+  assert.deepEqual([plan.executionStats.nReturned, plan.executionStats.totalDocsExamined], [1, 1]);
+});
+
 test('long reads come in batches, so that other requests run in between', { skip }, async () => {
   mongo ??= await startTestMongo();
   const { url, user, password, freshDatabase } = mongo;

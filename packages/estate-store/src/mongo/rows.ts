@@ -110,13 +110,15 @@ export function createRowStore(tables: Tables, queryOptions: object) {
       const sort = Object.keys(getPrimaryKeyIndex(table)).map(
         (name) => [name, order === 'first' ? 1 : -1] as const,
       );
+      // With the index on ticks, each page of previous states would read and sort all the rest again.
+      const hint = table === 'former' && limit > 0 ? getPrimaryKeyIndex(table) : chooseIndex(table, where);
       const options = {
         ...batchedOptions,
         sort: new Map(sort),
         limit,
         skip,
         // Without a filter, the sort order selects the index, and MongoDB would log a warning for each hint.
-        ...(Object.keys(pageFilter).length === 0 ? {} : { hint: chooseIndex(table, where) }),
+        ...(Object.keys(pageFilter).length === 0 ? {} : { hint }),
         // Few indexes order these tables by key, and a page may exceed MongoDB 5.0's limit for sorting in memory.
         ...(table === 'pillars' || table === 'former' ? { allowDiskUse: true } : {}),
         ...(table === 'marks' ? { projection: { value: 0, value_json: 0 } } : {}),
