@@ -59,10 +59,10 @@ describe('requests to the mergers', () => {
       sizes.push(minions.length);
       return { clock: 1, items: minions.map(() => result) };
     });
-    const minions = buildMinions(2 * LIMITS.compileMinions + 1);
+    const minions = buildMinions(65);
     const ids = (await compileAll(bus, minions)).flat().map(({ minion }) => minion.id);
     assert.deepEqual(ids.sort(), minions.map(({ id }) => id).sort());
-    assert.deepEqual(sizes.sort(), [1, LIMITS.compileMinions, LIMITS.compileMinions]);
+    assert.deepEqual(sizes.sort(), [1, 32, 32]);
   });
 
   test("a minion's error fails only that minion; a failed request or an empty response fails all remaining minions", async () => {
@@ -121,7 +121,7 @@ describe('requests to the mergers', () => {
       stop.abort();
       return { clock: 1, items: minions.slice(0, 1).map(() => result) };
     });
-    assert.equal((await compileAll(bus, buildMinions(50), stop.signal)).flat().length, 1);
+    assert.equal((await compileAll(bus, buildMinions(20), stop.signal)).flat().length, 1);
   });
 });
 

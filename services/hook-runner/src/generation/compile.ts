@@ -26,6 +26,8 @@ export type CompiledMinion = {
 const BUDGET_MS = 10_000;
 /** A long timeout, because no client is waiting for these requests and a merger serves its masters first. */
 const COMPILE_BUDGET_MS = 20_000;
+/** A merger compiles a batch without a break, to keep to one snapshot, and its masters' requests wait meanwhile. */
+const BATCH_MINIONS = LIMITS.compileMinions / 2;
 /** Maximum requests in flight. The queue group spreads them across the mergers. */
 const CONCURRENCY = 4;
 const TOTALS_BUDGET_MS = 2000;
@@ -123,8 +125,8 @@ export async function compileMinions(
   fresh = false,
 ): Promise<void> {
   const batches: (readonly AffectedMinionInfo[])[] = [];
-  for (let i = 0; i < minions.length; i += LIMITS.compileMinions) {
-    batches.push(minions.slice(i, i + LIMITS.compileMinions));
+  for (let i = 0; i < minions.length; i += BATCH_MINIONS) {
+    batches.push(minions.slice(i, i + BATCH_MINIONS));
   }
   await forEachConcurrently(batches, CONCURRENCY, (batch) =>
     compileBatch(bus, batch, onBatch, signal, fresh),
