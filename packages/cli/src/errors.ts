@@ -107,12 +107,16 @@ function describeFileFault({ code, message, syscall }: NodeJS.ErrnoException): s
   return FILE_FAULTS[code ?? ''] ?? message;
 }
 
-/** Converts a common error of the file system that no command has handled. Any other error stays as it is. */
+/**
+ * Explains a common file system error that no command has handled. It is not a usage error, because that exit code
+ * promises that nothing was sent.
+ */
 export function explainFileError(error: unknown): unknown {
   if (!(error instanceof Error)) return error;
-  const { code = '', path, syscall }: NodeJS.ErrnoException = error;
+  // A failed rename has the draft as its `path`, and the user's file as its `dest`.
+  const { code = '', path, dest, syscall }: NodeJS.ErrnoException & { dest?: string } = error;
   if (path === undefined || !(code in FILE_FAULTS) || syscall?.startsWith('spawn')) return error;
-  return usageErrorWithoutHelp(`${path} cannot be used: ${describeFileFault(error)}`);
+  return new ColonnadeError('internal', `${dest ?? path} cannot be used: ${describeFileFault(error)}`);
 }
 
 /**

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { runInProcess } from '@colonnade/test-support/cli/in-process';
@@ -23,3 +23,15 @@ for (const [line, message] of [
     assert.equal(code, 2);
   });
 }
+
+test('a file error after a command has made changes does not exit with the code for "nothing was sent"', async () => {
+  await using dir = await tempDir('file-errors');
+  await mkdir(path.join(dir.path, 'nats', 'exchange-accounts.conf'), { recursive: true });
+  const { code, stderr } = await runInProcess(['bus', 'exchange', '--dir', path.join(dir.path, 'nats')], {
+    env: { HOME: dir.path },
+    cwd: dir.path,
+    stdin: '',
+  });
+  assert.match(stderr, /^colonnade: .*\.conf cannot be used: it is a folder; name a file\n$/u);
+  assert.equal(code, 1);
+});

@@ -5,7 +5,7 @@ import { keepFileOutOfGit } from '@colonnade/service-kit/git-ignore';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
-import { usageError } from '../errors.ts';
+import { createFileErrorHandler, usageError } from '../errors.ts';
 import { readPrivateFile } from './profiles.ts';
 
 type UserCredentials = { user: BusUser; file: string; publicKey: string; made: boolean };
@@ -29,7 +29,9 @@ export const busCredsCommand = defineCommand({
     if (options.new && namedUsers.length === 0)
       throw usageError('--new: name the users whose nkeys you want to replace');
     const dir = path.resolve(options.dir);
-    await mkdir(dir, { recursive: true, mode: 0o700 });
+    await mkdir(dir, { recursive: true, mode: 0o700 }).catch(
+      createFileErrorHandler(dir, 'cannot be created'),
+    );
     const selectedUsers = namedUsers.length > 0 ? namedUsers : BUS_USERS;
     const creds: UserCredentials[] = [];
     for (const user of selectedUsers) creds.push(await ensureCredentials(user, dir, options.new));

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { keepFileOutOfGit } from '@colonnade/service-kit/git-ignore';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { defineCommand } from '../command.ts';
+import { createFileErrorHandler } from '../errors.ts';
 import { getAllFields, showResult } from '../terminal/results.ts';
 import { readPrivateFile } from './profiles.ts';
 
@@ -16,7 +17,9 @@ export const busExchangeCommand = defineCommand({
   examples: [['bus exchange --dir nats', 'write both files']],
   async run(session, { options: { dir } }) {
     const { renderExchangeAccounts } = await import('@colonnade/bus');
-    await mkdir(dir, { recursive: true, mode: 0o700 });
+    await mkdir(dir, { recursive: true, mode: 0o700 }).catch(
+      createFileErrorHandler(dir, 'cannot be created'),
+    );
     const files = {
       key_file: path.resolve(dir, 'exchange.key'),
       accounts_file: path.resolve(dir, 'exchange-accounts.conf'),
