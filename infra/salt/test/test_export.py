@@ -65,7 +65,7 @@ def plan_of(files, strategy="deep", minions=GRAINS, **uses):
             "targets": [(target, [file], file in values) for target, [file] in listed],
             "files": [(file, {"x": text_of(value)}, []) for file, value in values.items()],
         }
-        estate.add({"id": minion, "grains": grains, "pillarenv": None}, {**result, "notes": []})
+        estate.add({"id": minion, "grains": grains, "pillarenv": None}, {**result, "notes": [], "conditional": []})
 
     def proof_of(value):
         def render(grains, _):

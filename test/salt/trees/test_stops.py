@@ -232,6 +232,32 @@ class Stops(unittest.TestCase):
         master.write({"top.sls": "base: {'S@192.0.2.0/24': [db]}"})
         self.moved(master, keep="db")
 
+    def test_an_unproved_top_file_refuses_only_the_secrets_that_grains_can_take_away(self):
+        files = {"db.sls": SECRET, "important.sls": "a: 1", "names.yaml": "[db]"}
+        files["rack.jinja"] = "{% set first = grains.rack[0] %}"
+        master = master_of(files, {"web1": {**PROD, "rack": "a"}})
+        unproved = "{% set id = opts.id %}\n"
+        in_rack = unproved + "{% from 'rack.jinja' import first with context %}\nbase:\n  '*':\n"
+        for top, is_refused in {
+            unproved + "# No grains here.\nbase: {'*': [important, db]}": False,
+            unproved + "{% import_yaml 'names.yaml' as names %}base: {'*': {{ names }} }": False,
+            in_rack + "    - db\n{% if first == 'a' %}\n    - important\n{% endif %}": False,
+            in_rack + "    - important\n{% if first == 'a' %}\n    - db\n{% endif %}": True,
+            "#!py\ndef run():\n    return {'base': {'*': ['db'] * (__grains__['rack'] == 'a')}}": True,
+        }.items():
+            with self.subTest(top):
+                master.write({"top.sls": top})
+                problems = master.export(apply=False).get("problems", [])
+                self.assertEqual([one.partition(",")[0] for one in problems], ["db.sls has secrets"] * is_refused)
+
+    def test_watching_many_targets_leaves_room_for_the_files(self):
+        roles = [f"r{number}" for number in range(22)]
+        files = {f"{role}.sls": f"{FROZEN}{role}: {{password: Pr81kQp0Lm3n{role}}}" for role in roles}
+        files["top.sls"] = json.dumps({"base": {f"G@roles:{role}": [role] for role in roles}})
+        master = master_of(files, {"web1": {"roles": roles}})
+        self.moved(master)
+        self.assert_stopped("r0.sls has secrets", master.change, "web1", {"roles": roles[1:]})
+
     def test_a_target_without_a_rule_stops_every_new_host(self):
         files = {"top.sls": "base: {'*': [a], 'S@192.0.2.0/24': [b]}", "a.sls": "a: 1", "b.sls": "b: 1"}
         master = master_of(files, {"in1": {"ipv4": ["192.0.2.1"]}, "out1": {"ipv4": []}})

@@ -23,6 +23,7 @@ from .estate import Estate
 from .live_calls import TOP_FILE, may_shape_includes
 from .reader import reading, watch_templates
 from .secrecy import Secrecy
+from .top_entries import may_read_grains, read_fixed_entries
 from .unproved import TemplateFails, Unproved
 from .values import ENCRYPTED, field_id, keys_of, label_of, leaves, matches_any, text_of, words_in
 
@@ -99,6 +100,8 @@ class Compiler(salt.pillar.Pillar):
         self.targets, self.of_files = [], {}
         # The latest top files as they were rendered, before Salt merged them.
         self.tops = []
+        # Their texts, and those of their imports.
+        self._top_texts = []
         # See the fields of `Estate`.
         self._encrypted, self._decrypted_ids, self._in_secret_files = {}, set(), set()
         self._matched_globs, self._kept, self._calls = set(), set(), {}
@@ -192,6 +195,15 @@ class Compiler(salt.pillar.Pillar):
                 names = [sls for sls in names if sls not in optional or self.path_of(self.tagged(env), sls)]
                 yield env, (self.tagged(env), text, kind), items, [(self.tagged(env), sls) for sls in names]
 
+    def list_conditional_files(self) -> list[tuple[str, str]]:
+        """Return the files that the top file may list differently if this minion's grains change."""
+        if not may_read_grains(self._top_texts):
+            return []
+        # One top file can override the entries of another.
+        top = read_fixed_entries(self._top_texts[0]) if len(self.tops) == 1 else {}
+        fixed = {(target, file) for _, target, _, files in self.listed(top) for file in files}
+        return [file for target, files, _ in self.targets for file in files if (target, file) not in fixed]
+
     def render_file(self, env, sls, given):
         """Render an SLS and its includes, except :class:`Given` ones, into values and errors. Raises ``NoOutline``."""
         for found in (self._callers, self.rendered, self.including):
@@ -265,6 +277,7 @@ class Compiler(salt.pillar.Pillar):
     def get_top(self):
         with self._watching("top") as rendering:
             found = super().get_top()
+        self._top_texts = rendering.texts
         if functions := rendering.calls | calls_in(rendering.texts):
             self._note_calls(TOP_FILE, functions, ())
         return found

@@ -30,6 +30,8 @@ class Estate:
     targets: dict = dataclasses.field(default_factory=dict)
     # A rendered top file, as pairs of a target and its files -> the minions for which it renders that way.
     listings: dict = dataclasses.field(default_factory=dict)
+    # The files that the top file may list differently when a minion's grains change.
+    conditional: set = dataclasses.field(default_factory=set)
     # The name of each pillar whose file is secret as a whole -> the reason.
     encrypted: dict = dataclasses.field(default_factory=dict)
     # The `field_id` of each single value that Salt decrypted.
@@ -59,6 +61,7 @@ class Estate:
         for file, values, given in result["files"]:
             self.given.setdefault(tuple(file), given)
             self.files.setdefault(tuple(file), {})[minion_id] = values
+        self.conditional.update(map(tuple, result["conditional"]))
         listing = tuple((tuple(target), tuple(map(tuple, files))) for target, files, _ in result["targets"])
         self.listings.setdefault(listing, []).append(minion_id)
         for (target, files), (*_, is_member) in zip(listing, result["targets"], strict=True):

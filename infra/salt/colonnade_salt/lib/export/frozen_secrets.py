@@ -5,7 +5,6 @@ Such a file lists its members by name, so only a stop can do that, and only if a
 """
 
 import json
-import pathlib
 import re
 import shlex
 from collections.abc import Iterable
@@ -19,10 +18,6 @@ from .secret_fields import Pillar
 from .values import keys_of, leaves
 
 _TESTS_MORE_THAN_ID = re.compile(r"(?<!\S)[GPIJS]\S?@")
-# This errs on the side of refusing, because an import may read anything.
-_MAY_READ_GRAINS = re.compile(
-    r"\bgrains(?!\W+(get\W+)?id\b)|\b(import|include)|\bconfig\.|\bmatch\.(?!glob|pcre|list)"
-)
 
 
 def find_secret_targets(
@@ -65,7 +60,7 @@ def _find_target(
     layer: Layer, top_proof: dict[str, Any], estate: Estate, nodegroups: dict[str, list[str]]
 ) -> dict[str, Any] | None:
     """Return None if only the id decides who gets the file. Raises ``NoRule``."""
-    if (layer.is_templated or "doubt" in top_proof) and _may_read_grains(top_proof):
+    if (layer.is_templated or "doubt" in top_proof) and layer.file in estate.conditional:
         raise rules.NoRule
     if all(_tests_only_id(kind, text, nodegroups) for _, text, kind in layer.targets):
         return None
@@ -75,13 +70,6 @@ def _find_target(
     if not fits or estate.selected(target, layer.members) != layer.members.keys():
         raise rules.NoRule
     return target
-
-
-def _may_read_grains(top_proof: dict[str, Any]) -> bool:
-    if top_proof["reads"] is not None:
-        return any(path[0] != "id" for path in top_proof["reads"])
-    texts = (pathlib.Path(path).read_text(errors="replace") for path in top_proof["paths"])
-    return any(map(_MAY_READ_GRAINS.search, texts))
 
 
 def _tests_only_id(kind: str, text: str, nodegroups: dict[str, list[str]]) -> bool:

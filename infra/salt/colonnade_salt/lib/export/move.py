@@ -150,6 +150,7 @@ def export_estate(opts, token_file, **arguments):
         stops.add(layers, top_proof, choices.keep)
         targets, unwatched = find_secret_targets(layers, top_proof, pillars.values(), estate, _nodegroups_of(opts))
         stops.require_targets(targets, opts["id"])
+        stops.spare_crowded()
         if "inventory_token_file" not in options:
             stops.require_inventory(opts["id"])
         stops.require_order(layers)

@@ -72,7 +72,6 @@ class Stops:
                 # The collections of a lenient file also match some minions for which it fails.
                 lifting = [] if layer.proof["is_lenient"] or layer.is_of_one_host else self._plan.of_file[layer.file]
                 self._stop_failures(layer.name, layer.label, layer.target, layer.proof["failures"], lifting)
-        self._spare_crowded()
 
     def require_targets(self, targets: dict[Layer, dict[str, Any]], runner_id: str) -> None:
         """Stop the members of these frozen files, and lift the stop by the rule of each file's target."""
@@ -279,7 +278,7 @@ class Stops:
             one.stops[name] = LIFT
         self.lines += [f"{file}: fails in Salt for some values of {', '.join(sorted(read))}"] * bool(read)
 
-    def _spare_crowded(self) -> None:
+    def spare_crowded(self) -> None:
         """A stop that is lifted by name must not push a minion's other collections past the limit."""
         crowded = [minion for minion in self._plan.own if len(self._plan.joined(minion)) > ROOM]
         lifted = {m: {name for one in self._plan.joined(m) if one.lists(m) for name in one.stops} for m in crowded}

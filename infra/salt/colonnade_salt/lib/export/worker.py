@@ -60,7 +60,7 @@ def _render(opts, minion, order):
         how = opts["pillar_source_merging_strategy"], opts["renderer"], opts["pillar_merge_lists"]
         return salt.utils.dictupdate.merge(below, above, *how)
 
-    result, by_entry = {"targets": [], "files": [], "notes": []}, {}
+    result, by_entry = {"targets": [], "files": [], "notes": [], "conditional": []}, {}
     try:
         for tree in minion["trees"]:
             compiler = Compiler(opts, {**minion["grains"], "id": minion["id"]}, minion, tree, order)
@@ -69,6 +69,7 @@ def _render(opts, minion, order):
             by_entry[tree["entry"]] = merged(by_entry.get(tree["entry"], {}), compiler.of_files)
             result["pillar"] = compiler.texts(functools.reduce(merged, by_entry.values(), {}))
             result["targets"] += compiler.targets
+            result["conditional"] += compiler.list_conditional_files()
             result["files"] += _render_files(compiler)
             result["notes"].append(compiler.notes())
     except NoOutline as fault:
