@@ -112,3 +112,10 @@ test("an environment's value is refused if every minion would get a narrower sha
   await sendOk(admin, 'PUT /masters/m1/minions/db-1', { collections: ['db'] }, IF_ABSENT);
   assert.equal((await create(stage, value, inLinux)).status, 201);
 });
+
+test("an environment's value is accepted in a scope that has no minions yet", async () => {
+  await sendOk(admin, 'POST /collections', { id: 'empty', name: 'empty' });
+  await create('colonnade_secret/early', { value: 'v' });
+  const inEmpty = { ...IN_WEB, collection_id: 'empty' };
+  assert.equal((await create('colonnade_secret/early;env=stage', { value: 'v' }, inEmpty)).status, 201);
+});
