@@ -182,9 +182,9 @@ export function testOutlines(cli: () => TestCli): void {
   });
 
   test('the editor keeps a refused draft, unless it may contain a secret', async () => {
-    const countDrafts = async (name: string, script: string) => {
+    const countDrafts = async (name: string, script: string, code = 5) => {
       const TMPDIR = await mkdtemp(path.join(cli().dir, 'drafts-'));
-      await run(`pillar edit ${name} --yes`, { code: 5, env: { EDITOR: `sed -i '${script}'`, TMPDIR } });
+      await run(`pillar edit ${name} --yes`, { code, env: { EDITOR: `sed -i '${script}'`, TMPDIR } });
       return (await readdir(TMPDIR)).length;
     };
     const addBrokenReference = '$aword: hunter2\\nhost: !ref nowhere';
@@ -192,6 +192,7 @@ export function testOutlines(cli: () => TestCli): void {
     assert.equal(await countDrafts('refused', '$ahost: !ref nowhere'), 1);
     assert.equal(await countDrafts('colonnade_secret/refused', addBrokenReference), 0);
     assert.equal(await countDrafts('refused', 's/!sealed.*/hunter2\\nhost: !ref nowhere/'), 0);
+    assert.equal(await countDrafts('refused', '$adb_password: hunter2', 7), 0);
     for (const name of ['colonnade_secret/refused', 'refused']) await run(`pillar delete ${name} --yes`);
   });
 

@@ -42,7 +42,7 @@ export const pillarEditCommand = defineCommand({
   path: 'pillar edit',
   summary: 'edit the value of a pillar in $EDITOR',
   details:
-    'Opens the value as YAML in a private temporary file. A secret field appears as !sealed ID and moves with its list item. To add one, write an empty !secret, and the command prompts for its value. If someone else changes the pillar in the meantime, nothing is overwritten: the command shows their change and keeps your edits.',
+    'Opens the value as YAML in a private temporary file. A secret field appears as !sealed ID and moves with its list item. To add one, write an empty !secret, and the command prompts for its value. If someone else changes the pillar in the meantime, nothing is overwritten: the command shows their change and keeps your edits, unless they may contain a secret.',
   args: PILLAR_ARGUMENT,
   options: { ...TARGET_OPTIONS, ...NOT_SECRET_OPTION, ...YES_OPTION },
   examples: [
@@ -70,7 +70,9 @@ export const pillarEditCommand = defineCommand({
     if (valuesEqualWithKeyOrder(before, edited.value)) return session.out.note('nothing was changed');
     await writeOutline(session, pillar, edited.value, input.options).catch(async (error) => {
       if (error instanceof ProposalCreated) throw error;
-      const mayHaveSecret = isLookupPillar(pillar) || overwritesSecret(before, edited.value);
+      const isLikelySecret = error instanceof ColonnadeError && error.reason === 'likely_secret';
+      const mayHaveSecret =
+        isLikelySecret || isLookupPillar(pillar) || overwritesSecret(before, edited.value);
       session.out.note(mayHaveSecret ? DRAFT_DELETED : `your edits are saved in ${draft.keep()}`);
       if (error instanceof ColonnadeError && error.code === 'precondition_failed') {
         await showConcurrentChange(session, pillar.pid, outlineToYaml(before));
