@@ -250,3 +250,10 @@ test("a team's list of used changes doesn't depend on the lookup secrets that it
   await create('pay/key;env=prod');
   assert.deepEqual([await listChanges(1), await listChanges(500)], earlier);
 });
+
+test("a team isn't told how many lookup secrets it may not read", async () => {
+  const web = await teams.createMember('web');
+  const earlier = await explain('', web);
+  await create('bulk/another');
+  assert.deepEqual({ ...(await explain('', web)), clock: earlier.clock }, earlier);
+});
