@@ -73,6 +73,8 @@ export interface BatchLookups {
 /** A consistent view of the estate for long reads. It pins a snapshot, so it must be disposed of. */
 export interface EstateView extends BatchLookups, AsyncDisposable {
   clock: Clock;
+  /** Set if a failover could still undo the newest writes and use their ticks again, so nothing may be cached by `clock`. */
+  isUnconfirmed?: boolean;
   /**
    * Reads a table in small pages. Call it at most once per table.
    * @throws ColonnadeError `unavailable`, also when the snapshot is too old

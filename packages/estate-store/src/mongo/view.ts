@@ -32,17 +32,18 @@ export async function openView(
     const clock = await readClock(connection.tables, queryOptions);
     if (!isAtLeastAsNew(clock, newest)) throw staleReadError();
     const { incarnation, tick } = clock;
+    // A snapshot can include writes that the majority has yet to confirm.
+    const isUnconfirmed = incarnation !== newest.incarnation || tick !== newest.tick;
     const rows = createRowStore(connection.tables, queryOptions);
     const read: ReadRunner = (run) => connection.use(async () => await run(rows));
     return {
       ...createBatchLookups(read),
       listStatesSince: (table, since) => listStatesSince(read, table, since),
       clock: { incarnation, tick },
+      isUnconfirmed,
       async listCollections() {
         const entry = await connection.use(() => cache.read(rows, clock));
-        // A snapshot can include writes that the majority has yet to confirm.
-        const isConfirmed = incarnation === newest.incarnation && tick === newest.tick;
-        return isConfirmed ? cache.save(entry) : entry.collections;
+        return isUnconfirmed ? entry.collections : cache.save(entry);
       },
       pages: (table) =>
         readPages(connection, table, {

@@ -13,7 +13,7 @@ const lastHiddenAt = new WeakMap<CollectionRecord, Clock>();
  * nothing to its members' pillars, so it doesn't make them shared hosts.
  */
 export async function isLookupCollection(
-  store: Pick<EstateView, 'pickPillars' | 'clock'> | Pick<EstateStore, 'snapshot'>,
+  store: Pick<EstateView, 'pickPillars' | 'clock' | 'isUnconfirmed'> | Pick<EstateStore, 'snapshot'>,
   collection: ReturnType<CollectionTree['get']>,
 ): Promise<boolean> {
   if (!collection?.id.endsWith(LOOKUP_COLLECTION_SUFFIX)) return false;
@@ -26,7 +26,7 @@ export async function isLookupCollection(
   const above = checked?.incarnation === incarnation && checked.tick <= tick ? checked.tick : -1;
   const written = await store.pickPillars({ pillarenv: [pillarenv], name: { begins: '' }, tick: { above } });
   if (!written.every(isHidden)) return false;
-  lastHiddenAt.set(collection, store.clock);
+  if (!store.isUnconfirmed) lastHiddenAt.set(collection, store.clock);
   return true;
 }
 
