@@ -525,6 +525,30 @@ test('health rechecks the members of MASTER.secrets only after a change that can
   assert.equal((await checkReferences())[0]?.problem?.title, 'References are broken for 1 minion');
 });
 
+test('health notices the deletion of a lookup secret that was created while it looked', async () => {
+  await using estate = await openTestEstate();
+  const target = createPillar('m.secrets', 'colonnade_secret/db', 1);
+  await estate.write([
+    putMasterEnvs([], 'absent'),
+    putCollection('m.secrets', undefined, 'absent'),
+    putMinion('a.example', ['m.secrets'], 'absent'),
+    createPillar('a.example', 'dsn', { '!ref': 'colonnade_secret/db' }),
+  ]);
+  const lateWrites: Mutation[] = [];
+  const openView = async () => {
+    if (lateWrites.length > 0) await estate.write(lateWrites.splice(0));
+    return await estate.store.openView();
+  };
+  const store = { ...estate.store, openView };
+  const checkReferences = createBrokenReferenceCheck(store, createReferenceCache(store));
+  assert.equal((await checkReferences()).length, 1);
+  await estate.write([createPillar('a.example', 'motd', 1)]);
+  lateWrites.push(target);
+  assert.deepEqual(await checkReferences(), []);
+  await estate.write([{ kind: 'pillar.delete', pid: target.record.pid, expectTick: undefined }]);
+  assert.equal((await checkReferences()).length, 1);
+});
+
 test("a pillar's impact reads neither other minions' pillars of that name nor unrelated outlines", async () => {
   await using estate = await openTestEstate();
   const others = Array.from({ length: 50 }, (_, i) => `role${i}`);
@@ -572,4 +596,16 @@ test('whether a collection holds only hidden pillars is judged from those writte
   assert.deepEqual(await judgeAfter(createHidden('d')), [false, 2]);
   const deletion: Mutation = { kind: 'pillar.delete', pid: visible.record.pid, expectTick: undefined };
   assert.deepEqual(await judgeAfter(deletion), [true, 1]);
+});
+
+test('a view that may be rolled back does not vouch for the pillars up to its tick', async () => {
+  await using estate = await openTestEstate();
+  await estate.write([putCollection('m.secrets', undefined, 'absent')]);
+  await estate.write([createPillar('m.secrets', 'motd', 1)]);
+  await using view = await estate.store.openView();
+  const [secrets] = await view.listCollections();
+  // After a failover, MongoDB gives the tick of a lost write to another one.
+  const lost = { clock: view.clock, isUnconfirmed: true, pickPillars: async () => [] };
+  assert.equal(await isLookupCollection(lost, secrets), true);
+  assert.equal(await isLookupCollection(view, secrets), false);
 });

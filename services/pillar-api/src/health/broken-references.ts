@@ -58,7 +58,8 @@ export function createBrokenReferenceCheck(
     const changedScopes = new Set((keys ?? []).flatMap(toChangedScopes));
     // Lookup secrets can number thousands, so they are read again only after a change.
     const secretScopes = listSecretScopes(fleet);
-    const keptRoots = [...(isPartial ? previous.roots : [])].filter(
+    const areKeysComplete = isPartial && view.clock.tick === clock.tick;
+    const keptRoots = [...(areKeysComplete ? previous.roots : [])].filter(
       ([scope]) => secretScopes.has(scope) && !changedScopes.has(scope),
     );
     const unread = collectSharedScopes(estate.fleets, []).union(secretScopes).difference(new Map(keptRoots));
