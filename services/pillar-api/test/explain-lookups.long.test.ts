@@ -158,7 +158,9 @@ test("a team learns nothing about the environments' values that it may not read"
   const earlier = await askAll();
   assert.doesNotMatch(JSON.stringify(earlier), /sandbox|url/u);
   assert.ok(earlier.every((explanation) => findKey(explanation, 'colonnade_secret/web/own')));
-  await create('web/own;env=prod');
+  // The team's shared value overrides this one.
+  const overridden = { ...SECRETS, name: 'colonnade_secret/web/own;env=prod', outline: 'text' };
+  await sendOk(teams.admin, 'POST /pillars?force=true', overridden);
   assert.deepEqual(await askAll(), earlier);
 });
 
