@@ -17,10 +17,10 @@ import {
 } from '@colonnade/test-support/pillar-api/review-requests';
 import { moveSecrets, startTeamsWorld, type TeamsWorld } from '@colonnade/test-support/pillar-api/teams';
 import { tempDir } from '@colonnade/test-support/temp';
-import { KEYS_PER_QUERY } from '../src/effects/key-batches.ts';
 import { readLookupReach } from '../src/effects/lookup-audience.ts';
 import { findLookupLosses } from '../src/effects/lookup-losses.ts';
 import { createReferenceCache } from '../src/effects/reference-cache.ts';
+import { KEYS_PER_QUERY } from '../src/estate/key-batches.ts';
 import { createPillarRecipientReader } from '../src/minions/reach.ts';
 import { readClock } from '../src/minions/states/record.ts';
 import { inProcess } from './in-process.ts';

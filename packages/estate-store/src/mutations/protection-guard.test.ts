@@ -24,8 +24,13 @@ test('the guard judges a change to collections without reading the unrelated one
   await writeTick(
     store,
     putMaster('m1'),
-    ...[create('prod'), create('web', 'prod'), create('shop', 'web'), create('spare', 'prod')],
-    ...[create('sites'), create('eu', 'sites'), create('fra', 'eu')],
+    create('prod'),
+    create('web', 'prod'),
+    create('shop', 'web'),
+    create('spare', 'prod'),
+    create('sites'),
+    create('eu', 'sites'),
+    create('fra', 'eu'),
     ...Array.from({ length: 100 }, (_, index) => create(`other${index}`)),
     putMinion('m1', 'a', ['shop', 'fra']),
   );

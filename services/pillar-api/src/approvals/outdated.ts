@@ -19,11 +19,11 @@ import {
 import { buildValueChangeDisplay, formatInlineChange } from '@colonnade/value/changes';
 import { formatReference, type PathStep } from '@colonnade/value/outline';
 import { readMinions, readStoredPillars } from '../effects/estate-diff.ts';
-import { batchKeys } from '../effects/key-batches.ts';
 import { getExistingPid, getMutatedMinionKey, getNewValue } from '../effects/simulate-mutations.ts';
 import { describePillarenv } from '../estate/describe-pillarenv.ts';
 import type { Estate } from '../estate/estate.ts';
 import { getMinionPath } from '../estate/estate-events.ts';
+import { batchKeys } from '../estate/key-batches.ts';
 import type { ProposalContent, RecordChange } from '../estate/pipeline-types.ts';
 import { readMinionScopePillars } from '../generated-values/find-slots.ts';
 import { isMinionGeneratedPillar } from '../generated-values/slots.ts';

@@ -1,10 +1,10 @@
 // Finds and reads the minions that a change can affect, so that a comparison can skip the rest.
 import { parseEnv } from '@colonnade/contracts';
 import { type EstateView, splitMinionKey } from '@colonnade/estate-store';
+import { batchKeys, KEYS_PER_QUERY } from '../estate/key-batches.ts';
 import { compareMinionKeys, formatMinionKey } from '../minions/reach.ts';
 import type { BeforeAfter } from './before-after.ts';
 import { extractCollectionIds, filterSharedScopes, type RecordDiff, readMinions } from './estate-diff.ts';
-import { batchKeys, KEYS_PER_QUERY } from './key-batches.ts';
 import type { MinionMemberships } from './simulate-mutations.ts';
 
 /** A minion after the change. `stored` is undefined if the change creates it. */

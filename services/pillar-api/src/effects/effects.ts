@@ -1,12 +1,12 @@
 import { type Effects, minionEnv, type SchemaViolationRow } from '@colonnade/contracts';
 import type { EstateStore, EstateView, Mutation, SchemaDraft } from '@colonnade/estate-store';
 import { AUTO_ENV, BASE_ENV, resolveScopes } from '@colonnade/merge';
+import { batchKeys, KEYS_PER_QUERY } from '../estate/key-batches.ts';
 import type { ChangeRequest } from '../estate/pipeline-types.ts';
 import { type ComparedMinion, findAffectedCollections, streamAffectedMinions } from './affected-minions.ts';
 import { compareAll } from './compare-all.ts';
 import { findValidationDependencies } from './dependencies.ts';
 import { type EstateDiff, readEstateDiff } from './estate-diff.ts';
-import { batchKeys, KEYS_PER_QUERY } from './key-batches.ts';
 import type { EffectsOptions, ProblemSearchOptions, WatcherFactory } from './options.ts';
 import { compareSchemas, readSchemaChange, readSchemas } from './read-schemas.ts';
 import type { ReferenceCache } from './reference-cache.ts';

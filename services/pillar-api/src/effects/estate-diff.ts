@@ -10,9 +10,9 @@ import type { BatchLookups, EstateView, Mutation, PillarRecord } from '@colonnad
 import { BASE_ENV, getInventoryGrains } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
 import { indexCollections } from '../estate/collection-index.ts';
+import { batchKeys } from '../estate/key-batches.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import type { BeforeAfter } from './before-after.ts';
-import { batchKeys } from './key-batches.ts';
 import type { ScopePillars } from './merging.ts';
 import { GRAINS_TARGET } from './reference-graph.ts';
 import {

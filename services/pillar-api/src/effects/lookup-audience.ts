@@ -19,6 +19,7 @@ import {
   splitMinionKey,
 } from '@colonnade/estate-store';
 import { BASE_ENV, toLayeredPillarKeys } from '@colonnade/merge';
+import { batchKeys, KEYS_PER_QUERY } from '../estate/key-batches.ts';
 import { formatMinionKey, type ReachedMinion, type ReachReader } from '../minions/reach.ts';
 import { createMinionLookupReader, readPossibleUsers, type SecretUseStore } from '../minions/secret-use.ts';
 import {
@@ -28,7 +29,6 @@ import {
 } from './affected-minions.ts';
 import { resolveLookupInScopes } from './environment-lookups.ts';
 import { type RecordDiff, readRecordDiff } from './estate-diff.ts';
-import { batchKeys, KEYS_PER_QUERY } from './key-batches.ts';
 import { createLookupScopeReader, type LookupContext } from './lookup-scopes.ts';
 import type { ReferenceCache } from './reference-cache.ts';
 import { buildReferenceGraph, findReachableNames, type ReferenceGraph } from './reference-graph.ts';

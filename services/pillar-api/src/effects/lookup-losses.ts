@@ -9,13 +9,13 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore, EstateView, Mutation, PillarRecord } from '@colonnade/estate-store';
 import { BASE_ENV, type LookupResolution, listReferencedNames } from '@colonnade/merge';
+import { batchKeys } from '../estate/key-batches.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import { createMinionLookupReader, readPossibleUsers, type SecretUseStore } from '../minions/secret-use.ts';
 import { type ComparedMinion, streamSelectedMinions } from './affected-minions.ts';
 import { type BeforeAfter, mapBeforeAfter } from './before-after.ts';
 import { resolveLookupInScopes } from './environment-lookups.ts';
 import { listBranchScopes, listMovedCollections, type RecordDiff, readRecordDiff } from './estate-diff.ts';
-import { batchKeys } from './key-batches.ts';
 import { createLookupScopeReader, type LookupContext } from './lookup-scopes.ts';
 import type { ScopePillars } from './merging.ts';
 import {

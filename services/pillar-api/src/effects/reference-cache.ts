@@ -1,8 +1,8 @@
 import { hasOutline } from '@colonnade/contracts';
 import type { Clock, EstateStore, Mutation } from '@colonnade/estate-store';
 import { iterateRows } from '../estate/estate.ts';
+import { batchKeys } from '../estate/key-batches.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
-import { batchKeys } from './key-batches.ts';
 import { addPillarToGraph, createReferenceGraph, type ReferenceGraph } from './reference-graph.ts';
 
 type Store = Pick<EstateStore, 'snapshot' | 'listOutlines' | 'pickPillars'>;

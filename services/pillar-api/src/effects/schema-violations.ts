@@ -3,11 +3,11 @@ import { ColonnadeError, formatFileScope, type SchemaViolationRow } from '@colon
 import type { SchemaDraft } from '@colonnade/estate-store';
 import { buildMinionNameFacts, type MinionNameFacts } from '@colonnade/merge';
 import { describeFieldPath } from '@colonnade/value/outline';
+import type { SubmittedSecrets } from '../estate/submitted-secrets.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import type { ValidationCase } from '../schemas/new-violations.ts';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import type { SchemaViolation } from '../schemas/validator.ts';
-import type { SubmittedSecrets } from '../secrets/submitted.ts';
 import type { PendingSchemaCheck, PillarComparison } from './compare.ts';
 import { pointerToSteps } from './diff-rows.ts';
 import { getSchemaScope } from './read-schemas.ts';

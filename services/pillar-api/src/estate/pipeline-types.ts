@@ -37,7 +37,7 @@ import type {
 } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Person } from '../auth/person.ts';
-import type { SubmittedSecrets } from '../secrets/submitted.ts';
+import type { SubmittedSecrets } from './submitted-secrets.ts';
 
 /** The kind of entry point that a change comes through. pipeline/entry-points.ts says which checks apply to each. */
 export type ChangeEntryPoint =

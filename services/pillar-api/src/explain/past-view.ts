@@ -1,7 +1,7 @@
 import { ColonnadeError, type zScopeRestore } from '@colonnade/contracts';
 import type { Clock, EstateStore, HistoryFloor, VersionMetadata } from '@colonnade/estate-store';
 import type { z } from 'zod';
-import { batchKeys } from '../effects/key-batches.ts';
+import { batchKeys } from '../estate/key-batches.ts';
 import { resolveTick } from '../history/scope-plan.ts';
 
 /** A view of scopes at a single past clock. */

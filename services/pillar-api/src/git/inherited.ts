@@ -18,10 +18,10 @@ import {
 } from '@colonnade/estate-store';
 import { BASE_ENV, type CollectionTree } from '@colonnade/merge';
 import { valuesEqualWithKeyOrder } from '@colonnade/value';
-import { batchKeys } from '../effects/key-batches.ts';
 import { findReferenceTargets } from '../effects/reference-graph.ts';
 import { indexCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
+import { batchKeys } from '../estate/key-batches.ts';
 import { createMergeAccess, type MergeAccess } from '../minions/merge-access.ts';
 import { toCollectionFile, toPillarFileForm } from './file-form.ts';
 import { findPillarScope, type OwnedEstate, type OwnedPillar, readOwnedEstate } from './owned-estate.ts';

@@ -25,8 +25,8 @@ import {
   type RepositoryRecord,
   type SchemaRecord,
 } from '@colonnade/estate-store';
-import { batchKeys } from '../effects/key-batches.ts';
 import { getSchemaScope } from '../effects/read-schemas.ts';
+import { batchKeys } from '../estate/key-batches.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import {
   createOwnershipCheck,

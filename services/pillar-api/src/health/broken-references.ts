@@ -20,10 +20,10 @@ import { type BeforeAfter, mapBeforeAfter } from '../effects/before-after.ts';
 import { describeBrokenReferences } from '../effects/describe.ts';
 import { findBrokenReferences } from '../effects/effects.ts';
 import { collectSharedScopes, readEstateDiff } from '../effects/estate-diff.ts';
-import { batchKeys } from '../effects/key-batches.ts';
 import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
 import { type ReferenceGraph, toSharedName } from '../effects/reference-graph.ts';
 import type { CollectionsAndEnvs } from '../effects/simulate-mutations.ts';
+import { batchKeys } from '../estate/key-batches.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 
 type ReferenceSnapshot = {

@@ -29,8 +29,8 @@ import {
   toLayeredPillarKeys,
 } from '@colonnade/merge';
 import { coalesceCalls } from '@colonnade/service-kit';
-import { batchKeys } from '../effects/key-batches.ts';
 import { memoizeByCollections } from '../estate/collection-index.ts';
+import { batchKeys } from '../estate/key-batches.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import { findMastersWithExportStops } from '../minions/unplaced.ts';

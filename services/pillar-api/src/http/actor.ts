@@ -9,7 +9,7 @@ import type { FastifyRequest } from 'fastify';
 import type { Principal } from '../auth/authenticate.ts';
 import { getCurrentReason } from '../estate/audit-annotations.ts';
 import type { Actor } from '../estate/pipeline-types.ts';
-import { createSubmittedSecrets } from '../secrets/submitted.ts';
+import { createSubmittedSecrets } from '../estate/submitted-secrets.ts';
 
 /**
  * Describes the caller as the author of the request's changes.

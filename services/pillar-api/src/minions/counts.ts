@@ -11,9 +11,9 @@ import {
 import type { Clock, MinionRecord, PillarRecord } from '@colonnade/estate-store';
 import { AUTO_ENV, type CollectionTree, resolveMergeStrategy, resolveScopes } from '@colonnade/merge';
 import { isMapping, orderedEntries, toOrderedObject, type Value } from '@colonnade/value';
-import { batchKeys } from '../effects/key-batches.ts';
 import { indexCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
+import { batchKeys } from '../estate/key-batches.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import type { RowPage } from '../http/pagination.ts';
 import type { MergeAccess } from './merge-access.ts';

@@ -3,7 +3,6 @@ import type { Clock, EstateStore } from '@colonnade/estate-store';
 import type { CollectionCoverageLookup } from '../effects/coverage.ts';
 import type { ValidationDependencies } from '../effects/dependencies.ts';
 import { findEffects, type WatchedChange } from '../effects/effects.ts';
-import { batchKeys } from '../effects/key-batches.ts';
 import type { EffectsOptions } from '../effects/options.ts';
 import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
 import {
@@ -15,6 +14,7 @@ import {
 } from '../effects/reference-graph.ts';
 import type { SchemaRunner } from '../effects/schema-violations.ts';
 import { EVERY_NAME, listAffectedNames } from '../effects/simulate-mutations.ts';
+import { batchKeys } from '../estate/key-batches.ts';
 import { type ChangeEvaluation, filterChangesByKind, type RecordChange } from '../estate/pipeline-types.ts';
 import type { ClockCache } from './clock.ts';
 import type { CheckEnforcementLevels } from './entry-points.ts';

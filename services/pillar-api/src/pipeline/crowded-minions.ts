@@ -7,8 +7,8 @@ import {
   type OutboxDraft,
 } from '@colonnade/estate-store';
 import { countExcessMemberships, type RuleSet } from '@colonnade/merge';
-import { batchKeys } from '../effects/key-batches.ts';
 import { buildMinionEvent } from '../estate/estate-events.ts';
+import { batchKeys } from '../estate/key-batches.ts';
 import { type ChangeEvaluation, type CrowdedMinion, filterChangesByKind } from '../estate/pipeline-types.ts';
 import type { MinionWithFacts } from '../minions/membership/candidates.ts';
 import { formatMinionKey } from '../minions/reach.ts';

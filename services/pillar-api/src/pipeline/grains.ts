@@ -9,11 +9,11 @@ import {
   resolveScopes,
 } from '@colonnade/merge';
 import { type ValueObject, valuesEqual } from '@colonnade/value';
-import { batchKeys } from '../effects/key-batches.ts';
 import { hasOutlines } from '../effects/reference-cache.ts';
 import { GRAINS_TARGET } from '../effects/reference-graph.ts';
 import { indexCollections } from '../estate/collection-index.ts';
 import { buildMinionEvent } from '../estate/estate-events.ts';
+import { batchKeys } from '../estate/key-batches.ts';
 import type { ChangeEvaluation } from '../estate/pipeline-types.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 import type { MinionComparisonDeps } from './compare.ts';

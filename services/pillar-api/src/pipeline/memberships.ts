@@ -7,7 +7,6 @@ import {
 } from '@colonnade/estate-store';
 import { getRuleSet, isAtMembershipLimit } from '@colonnade/merge';
 import { readMinions } from '../effects/estate-diff.ts';
-import { batchKeys } from '../effects/key-batches.ts';
 import {
   computeCollectionChanges,
   computeMinionChanges,
@@ -15,6 +14,7 @@ import {
 } from '../effects/simulate-mutations.ts';
 import { indexCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
+import { batchKeys } from '../estate/key-batches.ts';
 import type { ChangeEvaluation, ChangeRequest, MinionRecordChange } from '../estate/pipeline-types.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import {

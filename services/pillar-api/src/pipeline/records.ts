@@ -9,7 +9,6 @@ import {
   type TaskRecord,
 } from '@colonnade/estate-store';
 import { readMinions, readStoredPillars } from '../effects/estate-diff.ts';
-import { batchKeys } from '../effects/key-batches.ts';
 import {
   computeCollectionAfter,
   computeMinionAfter,
@@ -18,6 +17,7 @@ import {
   reachesMinions,
 } from '../effects/simulate-mutations.ts';
 import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
+import { batchKeys } from '../estate/key-batches.ts';
 import type {
   ChangeRequest,
   MinionRecordChange,

@@ -1,9 +1,9 @@
 import type { InventoryFacts } from '@colonnade/contracts';
 import type { EstateStore, OutboxDraft } from '@colonnade/estate-store';
 import { canMatchMissingGrain, findUndecidedMemberships } from '@colonnade/merge';
-import { batchKeys } from '../effects/key-batches.ts';
 import { indexCollections, memoizeByCollections } from '../estate/collection-index.ts';
 import { buildMinionEvent } from '../estate/estate-events.ts';
+import { batchKeys } from '../estate/key-batches.ts';
 import { type ChangeEvaluation, filterChangesByKind } from '../estate/pipeline-types.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 

@@ -25,9 +25,9 @@ import {
   type RecordDiff,
   readRecordDiff,
 } from '../../effects/estate-diff.ts';
-import { batchKeys } from '../../effects/key-batches.ts';
 import { hasOutlines } from '../../effects/reference-cache.ts';
 import type { MinionMemberships } from '../../effects/simulate-mutations.ts';
+import { batchKeys } from '../../estate/key-batches.ts';
 import {
   type ChangeProblem,
   filterChangesByKind,
