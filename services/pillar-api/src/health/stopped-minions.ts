@@ -10,6 +10,7 @@ import {
 import {
   type ChangeKey,
   type Clock,
+  type CollectionRecord,
   type EstateStore,
   type EstateView,
   type PillarRecord,
@@ -24,12 +25,12 @@ import {
   isHiddenKey,
   isStopActive,
   listStopReferences,
+  memoize,
   mergeScopes,
   resolveScopes,
   toLayeredPillarKeys,
 } from '@colonnade/merge';
 import { coalesceCalls } from '@colonnade/service-kit';
-import { memoizeByCollections } from '../estate/collection-index.ts';
 import { batchKeys } from '../estate/key-batches.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { formatMinionKey } from '../minions/reach.ts';
@@ -87,7 +88,7 @@ async function readSharedStops(view: EstateView) {
   return { isEmpty: stops.length === 0, names, version, shared: groupByScope(pillars) };
 }
 
-const getTree = memoizeByCollections((collections) => createCollectionTree(collections));
+const getTree = memoize((collections: readonly CollectionRecord[]) => createCollectionTree(collections));
 
 async function findStopped(
   view: EstateView,

@@ -8,9 +8,14 @@ import {
   STOPS_COLLECTION_SUFFIX,
   UNPROVED_SUFFIX,
 } from '@colonnade/contracts';
-import { type Clock, type MinionRecord, splitMinionKey } from '@colonnade/estate-store';
+import {
+  type Clock,
+  type CollectionRecord,
+  type MinionRecord,
+  splitMinionKey,
+} from '@colonnade/estate-store';
+import { memoize } from '@colonnade/merge';
 import { coalesceCalls } from '@colonnade/service-kit';
-import { memoizeByCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { forEachRow } from './counts.ts';
@@ -22,13 +27,13 @@ type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
 
 const UNPLACED_PHRASE = 'none of the collections that the export could not write rules for';
 
-export const findMastersWithExportStops = memoizeByCollections((collections) =>
+export const findMastersWithExportStops = memoize((collections: readonly CollectionRecord[]) =>
   collections.flatMap(({ id }) =>
     id.endsWith(STOPS_COLLECTION_SUFFIX) ? id.slice(0, -STOPS_COLLECTION_SUFFIX.length) : [],
   ),
 );
 
-const findMarked = memoizeByCollections((collections) =>
+const findMarked = memoize((collections: readonly CollectionRecord[]) =>
   collections.filter(({ name, rule }) => name.endsWith(UNPROVED_SUFFIX) && !rule).map(({ id }) => id),
 );
 

@@ -1,13 +1,15 @@
 import type { InventoryFacts } from '@colonnade/contracts';
-import type { EstateStore, OutboxDraft } from '@colonnade/estate-store';
-import { canMatchMissingGrain, findUndecidedMemberships } from '@colonnade/merge';
-import { indexCollections, memoizeByCollections } from '../estate/collection-index.ts';
+import type { CollectionRecord, EstateStore, OutboxDraft } from '@colonnade/estate-store';
+import { canMatchMissingGrain, findUndecidedMemberships, memoize } from '@colonnade/merge';
+import { indexCollections } from '../estate/collection-index.ts';
 import { buildMinionEvent } from '../estate/estate-events.ts';
 import { batchKeys } from '../estate/key-batches.ts';
 import { type ChangeEvaluation, filterChangesByKind } from '../estate/pipeline-types.ts';
 import { formatMinionKey } from '../minions/reach.ts';
 
-const hasRuleOnMissingGrains = memoizeByCollections((collections) => collections.some(canMatchMissingGrain));
+const hasRuleOnMissingGrains = memoize((collections: readonly CollectionRecord[]) =>
+  collections.some(canMatchMissingGrain),
+);
 
 /**
  * An inventory can make a grain known or unknown, and so end or cause a minion's failure without changing any of its
