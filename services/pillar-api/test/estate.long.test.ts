@@ -519,10 +519,10 @@ describe('the estate over HTTP', () => {
       winner: { pid: String(created.pid), ...target },
       overrode: [],
     }));
-    const tooLarge = createBusRoute(mergerExplain, async ({ omit_values, pillarenv, ...request }) => {
+    const tooLarge = createBusRoute(mergerExplain, async ({ omit_values, master, minion_id, pillarenv }) => {
       if (omit_values !== true)
         throw new ColonnadeError('too_large', 'the answer is too large for one message');
-      return { clock: Number(created.clock), ...request, pillarenv, scopes: ['base'], keys };
+      return { clock: Number(created.clock), master, minion_id, pillarenv, scopes: ['base'], keys };
     });
     await merger.serve({ name: 'pillar-merger', version: '0.1.0', description: 'test' }, [tooLarge]);
     const response = await world.admin.send('GET', '/explain?master=m1&minion_id=web-1');
