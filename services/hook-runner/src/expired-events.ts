@@ -1,8 +1,31 @@
 // NATS deletes old events even if nobody has read them, and the only sign of that is a gap in their numbers.
-import type { Bus, Delivery } from '@colonnade/bus';
-import type { ConsumerDefinition } from '@colonnade/contracts';
+import type { Bus, ConsumerState, Delivery } from '@colonnade/bus';
+import { ColonnadeError, type ConsumerDefinition } from '@colonnade/contracts';
+import { pause } from '@colonnade/service-kit/scheduling';
 
 type StateReader = Pick<Bus, 'readConsumerState'>;
+
+const RETRY_MS = 1000;
+
+/**
+ * Reads a consumer's state before its first pull, which would hide a gap. Waits out an outage.
+ * @returns undefined if the signal is aborted, or if the consumer doesn't exist, which its reader reports
+ */
+export async function waitForConsumerState(
+  bus: StateReader,
+  consumer: ConsumerDefinition,
+  signal: AbortSignal,
+): Promise<ConsumerState | undefined> {
+  while (!signal.aborted) {
+    try {
+      return await bus.readConsumerState(consumer);
+    } catch (error) {
+      if (error instanceof ColonnadeError && error.code === 'not_found') break;
+      await pause(RETRY_MS, signal);
+    }
+  }
+  return undefined;
+}
 
 /**
  * Counts the events that a batch skips because the stream no longer has them.
@@ -37,9 +60,9 @@ export async function watchExpiredEvents(
   bus: StateReader & Pick<Bus, 'consumeWindow'>,
   consumer: ConsumerDefinition,
   onExpired: (count: number) => void,
+  signal: AbortSignal,
 ): Promise<Pick<Bus, 'consumeWindow'>> {
-  // If NATS is unavailable, the consumer reports that.
-  const state = await bus.readConsumerState(consumer).catch(() => undefined);
+  const state = await waitForConsumerState(bus, consumer, signal);
   let seenSeq = state?.ackedSeq ?? 0;
   const goneSeq = (state?.stream.firstSeq ?? 0) - 1;
   if (seenSeq > 0 && goneSeq > seenSeq) {

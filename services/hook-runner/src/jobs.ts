@@ -102,9 +102,8 @@ export function leaderJobs(deps: LeaderJobDeps) {
   ): Job =>
     consumerJob(async (intake) => {
       const { consumer } = source;
-      const watched = await watchExpiredEvents(bus, consumer, (count) =>
-        telemetry.eventsExpired(consumer.stream, count),
-      );
+      const onExpired = (count: number) => telemetry.eventsExpired(consumer.stream, count);
+      const watched = await watchExpiredEvents(bus, consumer, onExpired, intake);
       await consumeEvents(watched, source, executor.runner, executor.getConcurrency, telemetry, {
         intake,
         hooks,

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { affectedMinionsConsumer, EVENTS_STREAM, hooksConsumer } from '@colonnade/contracts';
+import { affectedMinionsConsumer, ColonnadeError, EVENTS_STREAM, hooksConsumer } from '@colonnade/contracts';
 import { eventually } from '@colonnade/test-support/eventually';
 import { type PreparedRunner, prepareRunner } from '@colonnade/test-support/hook-runner/harness';
 import { recordMinionsTouchedByEvents } from '../src/consume-events.ts';
+import { watchExpiredEvents } from '../src/expired-events.ts';
 import { watchMissedChanges } from '../src/missed-changes.ts';
 
 const MESSAGE = 'events expired or were removed before their hooks ran';
@@ -57,6 +58,30 @@ test('reports the events that expired while hook-runner was stopped, but not tho
   await eventually('the report', () => events.listReportedCounts().length > 0);
   await events.publishAndWait();
   assert.equal(events.listReportedCounts().length, 1);
+});
+
+test('reports expired events even if NATS fails to answer at the start', async (t) => {
+  await using prepared = await prepareRunner();
+  const events = await prepareEvents(prepared);
+  {
+    await using _runner = await prepared.start();
+    await events.publishAndWait();
+  }
+  await events.publish();
+  await events.expire();
+  const readConsumerState = t.mock.fn(events.bus.readConsumerState);
+  const failOnce = (code: ColonnadeError['code']) =>
+    readConsumerState.mock.mockImplementationOnce(() => Promise.reject(new ColonnadeError(code, 'failed')));
+  const bus = { ...events.bus, readConsumerState };
+  const onExpired = t.mock.fn();
+  failOnce('bus_unavailable');
+  await watchExpiredEvents(bus, hooksConsumer, onExpired, t.signal);
+  assert.equal(onExpired.mock.callCount(), 1);
+
+  // Waiting for a missing consumer would keep its reader from reporting it.
+  failOnce('not_found');
+  await watchExpiredEvents(bus, hooksConsumer, onExpired, t.signal);
+  assert.equal(onExpired.mock.callCount(), 1);
 });
 
 test('reports the events that expired behind a slow hook', async () => {
