@@ -1,4 +1,4 @@
-// Finds conditions that compare values of different types, which are valid but never equal.
+// Finds conditions that compare values of different types, which are valid but never match.
 import { listComparedValues, type RuleCondition, type RuleValue } from '@colonnade/contracts';
 import { getInventoryFact } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
@@ -62,6 +62,7 @@ export function defeatsExclusion(
   { kind }: TypeMismatch,
   exclusions: readonly RuleCondition[],
 ): boolean {
+  if (condition.op === 'glob') return true;
   const values = exclusions.filter(({ field }) => field === condition.field).flatMap(listComparedValues);
   const candidates = values.filter((value) => classifyValue(value) === kind);
   return listComparedValues(condition).some((value) => {
@@ -95,13 +96,17 @@ function meansSame(a: RuleValue, b: RuleValue): boolean {
   return hasBoolean ? toBoolean(a) === toBoolean(b) : String(a) === String(b);
 }
 
-/** Finds a mismatch if the field has only one kind, and the condition tests it for equality with another. */
+/** Finds a mismatch if the field has only one kind, and the condition needs another. */
 function findMismatch(
   condition: RuleCondition,
   kinds: ReadonlySet<ValueKind> | undefined,
 ): TypeMismatch | undefined {
   const [kind, other] = kinds ?? [];
   if (kind === undefined || kind === 'other' || other !== undefined) return undefined;
+  if (condition.op === 'glob' && kind !== 'text') {
+    const problem = `compares ${condition.field}, which is ${kind}, with a glob`;
+    return { kind, problem, advice: 'Use the operator like, which also matches numbers and booleans' };
+  }
   const values = listComparedValues(condition);
   // A list such as [12, "12"] covers both.
   const candidates = values.filter((value) => classifyValue(value) === kind);

@@ -40,6 +40,8 @@ const DEAD_EXCLUSIONS: [rule: object, advice: RegExp][] = [
   [{ not: onGrain('public', 'in', { values: ['Yes', 1] }) }, /true or false/u],
   [onGrain('legacy', 'ne', { value: true }), /in quotes/u],
   [onGrain('cpus', 'ne', { value: false }), /Write a number/u],
+  [{ not: onGrain('cpus', 'glob', { pattern: '2*' }) }, /operator like/u],
+  [{ not: onGrain('public', 'glob', { pattern: 'true' }) }, /operator like/u],
   [{ not: onGrain('site.zoen', 'eq', { value: 'dmz' }) }, /Did you mean properties.grains.site.zone\?/u],
   [onGrain('site.area', 'absent', {}), /Check the name/u],
 ];
@@ -78,6 +80,9 @@ test('a condition is accepted if it can match, or if it only selects', async (t)
     { not: onGrain('public', 'in', { values: [false, 0, ''] }) },
     { not: onGrain('legacy', 'in', { values: [true, 'True'] }) },
     { not: onGrain('network', 'glob', { pattern: SUBNET }) },
+    { not: onGrain('osrelease', 'glob', { pattern: '1*' }) },
+    { not: onGrain('cpus', 'like', { pattern: '2*' }) },
+    onGrain('cpus', 'glob', { pattern: '2*' }),
     { not: onGrain('site.zone', 'eq', { value: 'dmz' }) },
     { not: onGrain('lab.zone', 'eq', { value: 'dmz' }) },
   ])
