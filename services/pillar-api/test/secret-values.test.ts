@@ -106,6 +106,11 @@ test("an environment's value is refused if every minion would get a narrower sha
   const { pid } = await create(stage, value);
   assertRefused(await sendAs(admin, `POST /pillars/${pid}/move`, inLinux, IF_MATCH_ANY), 409, shadowed);
   await sendOk(admin, `DELETE /pillars/${pid}`, undefined, IF_MATCH_ANY);
+  const other = await create('colonnade_secret/other', value, inLinux);
+  const rename = (to: string) =>
+    sendAs(admin, `POST /pillars/${other.pid}/rename`, { name: to }, IF_MATCH_ANY);
+  assertRefused(await rename(stage), 409, shadowed);
+  assert.equal((await rename('colonnade_secret/other;env=stage')).status, 200);
 
   const forced = await create(stage, value, IN_BASE, '?force=true');
   await sendOk(admin, `PUT /pillars/${forced.pid}/outline`, { outline: { '!secret': 'w' } }, IF_MATCH_ANY);

@@ -23,7 +23,7 @@ type SearchOptions = {
   signal: AbortSignal | undefined;
 };
 
-/** @param values the values for environments that the mutations create or move */
+/** @param values the values for environments that the mutations create, move or rename */
 export async function findShadowedEnvValue(
   store: Pick<EstateStore, 'openView'>,
   mutations: readonly Mutation[],

@@ -16,7 +16,7 @@ export async function checkNewEnvValues(
   if (bulk?.isExport || proposal !== undefined) return [];
   const values = filterChangesByKind(records, 'pillar').flatMap(({ before, after, isRestored }) => {
     if (after === undefined || isRestored || parseLookupPillarName(after.name)?.env === undefined) return [];
-    return before?.pillarenv === after.pillarenv ? [] : after;
+    return before?.pillarenv === after.pillarenv && before.name === after.name ? [] : after;
   });
   if (values.length === 0) return [];
   const found = await findShadowedEnvValue(store, mutations, values, { canRead: await readFilter(), signal });
