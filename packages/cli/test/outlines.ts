@@ -193,6 +193,8 @@ export function testOutlines(cli: () => TestCli): void {
     assert.equal(await countDrafts('colonnade_secret/refused', addBrokenReference), 0);
     assert.equal(await countDrafts('refused', 's/!sealed.*/hunter2\\nhost: !ref nowhere/'), 0);
     assert.equal(await countDrafts('refused', '$adb_password: hunter2', 7), 0);
+    assert.equal(await countDrafts('refused', '$adb_password: hunter2\\nports: [1', 2), 0);
+    assert.equal(await countDrafts('refused', '$aports: [1', 2), 1);
     for (const name of ['colonnade_secret/refused', 'refused']) await run(`pillar delete ${name} --yes`);
   });
 

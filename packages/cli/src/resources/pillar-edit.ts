@@ -32,6 +32,7 @@ import { escapeText } from '../terminal/escape.ts';
 import { assertSecretsReadAsWritten, warnAboutOutlineRespellings } from '../terminal/input.ts';
 import { ask, canAsk, YES_OPTION } from '../terminal/prompt.ts';
 import { isWholeSecret } from '../terminal/results.ts';
+import { addsLikelySecret, mayHaveSecret } from './draft-secrets.ts';
 import { formatMarkerPaths, overwritesSecret } from './outline-losses.ts';
 import { readPillar, requirePillarOutline, writeOutline } from './outline-write.ts';
 import { PILLAR_ARGUMENT, TARGET_OPTIONS } from './target.ts';
@@ -70,10 +71,11 @@ export const pillarEditCommand = defineCommand({
     if (valuesEqualWithKeyOrder(before, edited.value)) return session.out.note('nothing was changed');
     await writeOutline(session, pillar, edited.value, input.options).catch(async (error) => {
       if (error instanceof ProposalCreated) throw error;
-      const isLikelySecret = error instanceof ColonnadeError && error.reason === 'likely_secret';
-      const mayHaveSecret =
-        isLikelySecret || isLookupPillar(pillar) || overwritesSecret(before, edited.value);
-      session.out.note(mayHaveSecret ? DRAFT_DELETED : `your edits are saved in ${draft.keep()}`);
+      const isUnsafe =
+        isLookupPillar(pillar) ||
+        overwritesSecret(before, edited.value) ||
+        addsLikelySecret(pillar.name, before, edited.value);
+      session.out.note(isUnsafe ? DRAFT_DELETED : `your edits are saved in ${draft.keep()}`);
       if (error instanceof ColonnadeError && error.code === 'precondition_failed') {
         await showConcurrentChange(session, pillar.pid, outlineToYaml(before));
       }
@@ -102,7 +104,7 @@ type Draft = AsyncDisposable & {
   keep(): string;
 };
 
-/** @param name the basis of the file name; unsafe characters are replaced */
+/** @param name the pillar's name */
 async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Promise<Draft> {
   const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-edit-'));
   const file = path.join(dir, `${name.replaceAll(/[^A-Za-z0-9_-]/gu, '_').slice(0, 64)}.yaml`);
@@ -119,7 +121,7 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
         if (reply.trim().toLowerCase().startsWith('y')) continue;
         // The draft may be in any encoding, even one that was refused.
         const draft = (await readFile(file, 'latin1')).replaceAll('\0', '');
-        if (isLookup || /!secret[ \t]+(?:[^\s#,\]}]|#\S)/u.test(draft))
+        if (isLookup || mayHaveSecret(name, text, draft))
           throw usageErrorWithoutHelp(`the YAML is not a valid value, and ${DRAFT_DELETED}`);
         shouldKeep = true;
         throw usageErrorWithoutHelp(`the YAML is not a valid value; your edits are saved in ${file}`);
