@@ -244,6 +244,8 @@ class Stops(unittest.TestCase):
             in_rack + "    - db\n{% if first == 'a' %}\n    - important\n{% endif %}": False,
             in_rack + "    - important\n{% if first == 'a' %}\n    - db\n{% endif %}": True,
             "#!py\ndef run():\n    return {'base': {'*': ['db'] * (__grains__['rack'] == 'a')}}": True,
+            "#!py\ndef run():\n    return {'base': {'*': ['db'] * (__salt__['config.get']('rack') == 'a')}}": True,
+            "{% set call = salt %}base: {'*': [{{ 'db' if call['config.get']('rack')[0] == 'a' }}]}": True,
         }.items():
             with self.subTest(top):
                 master.write({"top.sls": top})

@@ -100,8 +100,8 @@ class Compiler(salt.pillar.Pillar):
         self.targets, self.of_files = [], {}
         # The latest top files as they were rendered, before Salt merged them.
         self.tops = []
-        # Their texts, and those of their imports.
-        self._top_texts = []
+        # Their texts, those of their imports, and the functions that they called.
+        self._top_texts, self._top_calls = [], set()
         # See the fields of `Estate`.
         self._encrypted, self._decrypted_ids, self._in_secret_files = {}, set(), set()
         self._matched_globs, self._kept, self._calls = set(), set(), {}
@@ -197,7 +197,7 @@ class Compiler(salt.pillar.Pillar):
 
     def list_conditional_files(self) -> list[tuple[str, str]]:
         """Return the files that the top file may list differently if this minion's grains change."""
-        if not may_read_grains(self._top_texts):
+        if not may_read_grains(self._top_texts, self._top_calls):
             return []
         # One top file can override the entries of another.
         top = read_fixed_entries(self._top_texts[0]) if len(self.tops) == 1 else {}
@@ -277,7 +277,7 @@ class Compiler(salt.pillar.Pillar):
     def get_top(self):
         with self._watching("top") as rendering:
             found = super().get_top()
-        self._top_texts = rendering.texts
+        self._top_texts, self._top_calls = rendering.texts, rendering.calls
         if functions := rendering.calls | calls_in(rendering.texts):
             self._note_calls(TOP_FILE, functions, ())
         return found

@@ -6,18 +6,20 @@ from typing import Any
 import salt.utils.yaml
 
 _COMMENT = re.compile(r"\{#.*?#\}|^[ \t]*#[^{\n]*$", re.DOTALL | re.MULTILINE)
-# The functions named here can read grains too, or render another template.
+# The functions named here can read grains too, or render another template, but their calls aren't recorded.
 _READS_GRAINS = re.compile(
     r"(?<![a-z])grains(?!_*\W+(get\W+)?id\b)"
-    r"|salt_*\W+(config\b|match\W+(?!glob|pcre|list)\w|slsutil\W+renderer|cp\W+get_template)"
+    r"|salt_*\W+(match\W+(?!glob|pcre|list)\w|slsutil\W+renderer)"
 )
 _PRINTS_NOTHING = re.compile(r"\{%-?\s*(set\s+\w+\s*=|import(_\w+)?\b|from\b).*?%\}", re.DOTALL)
 _FROM_LINE_WITH_JINJA = re.compile(r"[^\n]*\{[%{].*", re.DOTALL)
 
 
-def may_read_grains(texts: list[str]) -> bool:
+def may_read_grains(texts: list[str], calls: set[str]) -> bool:
     """Whether the templates that ran for a minion may depend on any grain other than its id."""
-    return any(_READS_GRAINS.search(_COMMENT.sub("", text)) for text in texts)
+    # A call that may ask another system, as a user's own module can, stops the export anyway.
+    asks_config = any(call.startswith("config.") for call in calls)
+    return asks_config or any(_READS_GRAINS.search(_COMMENT.sub("", text)) for text in texts)
 
 
 def read_fixed_entries(text: str) -> dict[str, dict[str, list[Any]]]:
