@@ -67,7 +67,10 @@ const INDEXES: { readonly [T in Table]?: Readonly<Record<string, IndexKeys>> } =
 export const getPrimaryKeyIndex = (table: Table): IndexKeys =>
   Object.fromEntries(getKeyFields(table).map((name) => [toDocumentFieldName(table, name), 1 as const]));
 
-export function chooseIndex(table: Table, where: Where): IndexKeys {
+/** @param isPage whether the query reads a limited number of rows in the order of their keys */
+export function chooseIndex(table: Table, where: Where, isPage = false): IndexKeys {
+  // With the index on ticks, each page of previous states would read and sort all the rest again.
+  if (table === 'former' && isPage) return getPrimaryKeyIndex(table);
   if (where.hasOutline && where.pillarenv) return INDEX.pillarOutlineEnv;
   const match = Object.entries(INDEXES[table] ?? {}).find(([name]) => where[name] !== undefined);
   return match?.[1] ?? getPrimaryKeyIndex(table);

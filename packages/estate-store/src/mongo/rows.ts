@@ -110,8 +110,7 @@ export function createRowStore(tables: Tables, queryOptions: object) {
       const sort = Object.keys(getPrimaryKeyIndex(table)).map(
         (name) => [name, order === 'first' ? 1 : -1] as const,
       );
-      // With the index on ticks, each page of previous states would read and sort all the rest again.
-      const hint = table === 'former' && limit > 0 ? getPrimaryKeyIndex(table) : chooseIndex(table, where);
+      const hint = chooseIndex(table, where, limit > 0);
       const options = {
         ...batchedOptions,
         sort: new Map(sort),
