@@ -21,7 +21,7 @@ export const EXIT_MEANING: Readonly<Record<keyof typeof EXIT, string>> = {
   unexpected: 'an unexpected error in the CLI or in a service',
   usage: 'an invalid command line, profile or file; nothing was sent',
   notFound: 'the named object does not exist',
-  denied: 'the token is missing, invalid, or lacks a permission',
+  denied: 'the token is missing, invalid or lacks a permission, or time ran out',
   conflict: 'the object already exists, has changed, or is in use; read it again',
   unavailable: 'a service is unreachable or overloaded; try again later',
   refused: 'the content was refused, such as an invalid value, name or size',
