@@ -44,7 +44,7 @@ export type ConsumerState = {
 };
 
 export type ConsumeOptions = {
-  /** Asked before each pull, which waits until the answer is true. */
+  /** Asked before each pull, which waits until the answer is true. An error counts as a failed pull. */
   mayPull?: () => Promise<boolean>;
   /** Returns the limits for the next batch. Called before each pull. */
   pull: () => PullOptions;

@@ -6,6 +6,7 @@ import { startJob } from '@colonnade/service-kit/jobs';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { coalesceCalls } from '@colonnade/service-kit/scheduling';
 import type { Bus } from './bus.ts';
+import type { ConsumeOptions } from './consume.ts';
 import type { BusLogger } from './logger.ts';
 
 const KMS_TIMEOUT_MS = 2000;
@@ -52,14 +53,18 @@ export async function watchFolderOwner(bus: Bus, options: Options) {
     when: () => !isSettled && bus.isConnected(),
     run: check,
   });
+  const guard = <T extends Pick<ConsumeOptions, 'mayPull'>>(rest: T): T => ({
+    ...rest,
+    mayPull: async () => (await mayPull()) && ((await rest.mayPull?.()) ?? true),
+  });
   const guardedBus: Bus = {
     ...bus,
     async readConsumerState(consumer) {
       if (await mayPull()) return await bus.readConsumerState(consumer);
       throw new ColonnadeError('unavailable', `${mismatch?.text}: see ${LOST_DATA_PAGE}`);
     },
-    consume: (consumer, rest, signal) => bus.consume(consumer, { ...rest, mayPull }, signal),
-    consumeWindow: (consumer, rest, signal) => bus.consumeWindow(consumer, { ...rest, mayPull }, signal),
+    consume: (consumer, rest, signal) => bus.consume(consumer, guard(rest), signal),
+    consumeWindow: (consumer, rest, signal) => bus.consumeWindow(consumer, guard(rest), signal),
   };
   return {
     /** A bus whose consumers wait while there is a mismatch. */

@@ -1,31 +1,8 @@
 // NATS deletes old events even if nobody has read them, and the only sign of that is a gap in their numbers.
-import type { Bus, ConsumerState, Delivery } from '@colonnade/bus';
-import { ColonnadeError, type ConsumerDefinition } from '@colonnade/contracts';
-import { pause } from '@colonnade/service-kit/scheduling';
+import type { Bus, Delivery } from '@colonnade/bus';
+import type { ConsumerDefinition } from '@colonnade/contracts';
 
 type StateReader = Pick<Bus, 'readConsumerState'>;
-
-const RETRY_MS = 1000;
-
-/**
- * Reads a consumer's state before its first pull, which would hide a gap. Waits out an outage.
- * @returns undefined if the signal is aborted, or if the consumer doesn't exist, which its reader reports
- */
-export async function waitForConsumerState(
-  bus: StateReader,
-  consumer: ConsumerDefinition,
-  signal: AbortSignal,
-): Promise<ConsumerState | undefined> {
-  while (!signal.aborted) {
-    try {
-      return await bus.readConsumerState(consumer);
-    } catch (error) {
-      if (error instanceof ColonnadeError && error.code === 'not_found') break;
-      await pause(RETRY_MS, signal);
-    }
-  }
-  return undefined;
-}
 
 /**
  * Counts the events that a batch skips because the stream no longer has them.
@@ -52,25 +29,25 @@ export function advanceSeenSeq(seenSeq: number, batch: readonly Delivery[]): num
   return Math.max(floor, ...batch.map(({ seq }) => seq));
 }
 
-/**
- * Reports the events that expired while there was no reader.
- * @returns a bus whose consumer reports those that expire while they wait
- */
-export async function watchExpiredEvents(
+/** Returns a bus whose consumer reports the events that expired while there was no reader, or while they waited. */
+export function watchExpiredEvents(
   bus: StateReader & Pick<Bus, 'consumeWindow'>,
   consumer: ConsumerDefinition,
   onExpired: (count: number) => void,
-  signal: AbortSignal,
-): Promise<Pick<Bus, 'consumeWindow'>> {
-  const state = await waitForConsumerState(bus, consumer, signal);
-  let seenSeq = state?.ackedSeq ?? 0;
-  const goneSeq = (state?.stream.firstSeq ?? 0) - 1;
-  if (seenSeq > 0 && goneSeq > seenSeq) {
-    onExpired(goneSeq - seenSeq);
-    seenSeq = goneSeq;
-  }
-  // An earlier reader may have handled later events than the first one that it left unacknowledged.
-  seenSeq = Math.max(seenSeq, state?.deliveredSeq ?? 0);
+): Pick<Bus, 'consumeWindow'> {
+  let seenSeq = 0;
+  let isChecked = false;
+  // The first pull would hide a gap, so it waits for this check. The reader reports a failure, and tries again.
+  const mayPull = async (): Promise<boolean> => {
+    if (isChecked) return true;
+    const { ackedSeq, deliveredSeq, stream } = await bus.readConsumerState(consumer);
+    const goneSeq = ackedSeq > 0 ? stream.firstSeq - 1 : 0;
+    if (goneSeq > ackedSeq) onExpired(goneSeq - ackedSeq);
+    // An earlier reader may have handled later events than the first one that it left unacknowledged.
+    seenSeq = Math.max(ackedSeq, goneSeq, deliveredSeq);
+    isChecked = true;
+    return true;
+  };
   return {
     consumeWindow(_, options, stop) {
       const plan: typeof options.plan = async (batch) => {
@@ -79,7 +56,7 @@ export async function watchExpiredEvents(
         seenSeq = advanceSeenSeq(seenSeq, batch);
         return await options.plan(batch);
       };
-      return bus.consumeWindow(consumer, { ...options, plan }, stop);
+      return bus.consumeWindow(consumer, { ...options, plan, mayPull }, stop);
     },
   };
 }

@@ -102,8 +102,9 @@ export function leaderJobs(deps: LeaderJobDeps) {
   ): Job =>
     consumerJob(async (intake) => {
       const { consumer } = source;
-      const onExpired = (count: number) => telemetry.eventsExpired(consumer.stream, count);
-      const watched = await watchExpiredEvents(bus, consumer, onExpired, intake);
+      const watched = watchExpiredEvents(bus, consumer, (count) =>
+        telemetry.eventsExpired(consumer.stream, count),
+      );
       await consumeEvents(watched, source, executor.runner, executor.getConcurrency, telemetry, {
         intake,
         hooks,

@@ -3,9 +3,11 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { affectedMinionsConsumer } from '@colonnade/contracts';
-import { advanceSeenSeq, countExpiredEvents, waitForConsumerState } from './expired-events.ts';
+import { pause } from '@colonnade/service-kit/scheduling';
+import { advanceSeenSeq, countExpiredEvents } from './expired-events.ts';
 
 const FILE = '.position';
+const RETRY_MS = 1000;
 
 /** A standby that takes over has missed nothing, because the history's copy includes the pending changes. */
 export function forgetPosition(stateDir: string): Promise<void> {
@@ -29,11 +31,18 @@ export async function watchMissedChanges(
     // An outdated position costs only one extra generation, so the write may fail and needs no fsync.
     await writeFile(file, `${seq}\n`, { mode: 0o600 }).catch(() => {});
   };
-  const state = seenSeq > 0 ? await waitForConsumerState(bus, affectedMinionsConsumer, signal) : undefined;
-  const goneSeq = state === undefined ? 0 : Math.max(state.ackedSeq, state.stream.firstSeq - 1);
-  if (goneSeq > seenSeq) {
-    onMissed();
-    await save(goneSeq);
+  while (seenSeq > 0 && !signal.aborted) {
+    const state = await bus.readConsumerState(affectedMinionsConsumer).catch(() => undefined);
+    if (state === undefined) {
+      await pause(RETRY_MS, signal);
+      continue;
+    }
+    const goneSeq = Math.max(state.ackedSeq, state.stream.firstSeq - 1);
+    if (goneSeq > seenSeq) {
+      onMissed();
+      await save(goneSeq);
+    }
+    break;
   }
   return {
     consume(consumer, options, stop) {

@@ -60,7 +60,7 @@ test('reports the events that expired while hook-runner was stopped, but not tho
   assert.equal(events.listReportedCounts().length, 1);
 });
 
-test('reports expired events even if NATS fails to answer at the start', async (t) => {
+test("reports both the failure and the expired events if NATS doesn't answer at first", async (t) => {
   await using prepared = await prepareRunner();
   const events = await prepareEvents(prepared);
   {
@@ -70,18 +70,16 @@ test('reports expired events even if NATS fails to answer at the start', async (
   await events.publish();
   await events.expire();
   const readConsumerState = t.mock.fn(events.bus.readConsumerState);
-  const failOnce = (code: ColonnadeError['code']) =>
-    readConsumerState.mock.mockImplementationOnce(() => Promise.reject(new ColonnadeError(code, 'failed')));
-  const bus = { ...events.bus, readConsumerState };
-  const onExpired = t.mock.fn();
-  failOnce('bus_unavailable');
-  await watchExpiredEvents(bus, hooksConsumer, onExpired, t.signal);
+  const outage = new ColonnadeError('bus_unavailable', 'no answer');
+  readConsumerState.mock.mockImplementationOnce(() => Promise.reject(outage));
+  const stop = new AbortController();
+  const onExpired = t.mock.fn(() => stop.abort());
+  const onFailure = t.mock.fn();
+  const options = { plan: async () => [], getConcurrency: () => 1, spacingMs: () => 0, onFailure };
+  const watched = watchExpiredEvents({ ...events.bus, readConsumerState }, hooksConsumer, onExpired);
+  await watched.consumeWindow(hooksConsumer, options, AbortSignal.any([stop.signal, t.signal]));
   assert.equal(onExpired.mock.callCount(), 1);
-
-  // Waiting for a missing consumer would keep its reader from reporting it.
-  failOnce('not_found');
-  await watchExpiredEvents(bus, hooksConsumer, onExpired, t.signal);
-  assert.equal(onExpired.mock.callCount(), 1);
+  assert.deepEqual(onFailure.mock.calls[0]?.arguments, [outage, 1]);
 });
 
 test('reports the events that expired behind a slow hook', async () => {
