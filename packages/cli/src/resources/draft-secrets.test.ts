@@ -17,9 +17,16 @@ test('a draft that is not YAML counts as secret if a new line looks like a secre
     'db_password: |\n  hunter2',
     'url: postgres://ann:hunter2@db/shop',
     'word: !secret hunter2',
+    'db_password: aGVsbG8xMjM0NQ==',
+    'passwords:\n- aGVsbG8xMjM0NTY=',
+    'passwords:\n# Staff\n  ann: hunter2',
+    'env:\n- name: DB_PASSWORD\n  value: hunter2',
+    '# db_password: hunter2',
+    `url: !text "postgres://ann:hunter2@\${db:host}/shop"`,
   ])
     assert.equal(isUnsafe(ORIGINAL + added), true, added);
   assert.equal(isUnsafe(ORIGINAL.replace('!sealed abc', '4711')), true);
+  assert.equal(mayHaveSecret('app', 'pins:\n  - !sealed abc\n', 'pins:\n  - 4711\nports: ['), true);
 });
 
 test('other drafts are kept', () => {
@@ -30,6 +37,12 @@ test('other drafts are kept', () => {
     'db_password: !ref "db:password"',
     'db_password: !generate {type: password}',
     'passwords:\n  ann: !secret\nmotd: hello',
+    'db_password: null',
+    'db_password: !ref "db:password:main"',
+    'use_password: true # for now',
+    'passwords:\n  # Ask Ann',
+    'env:\n- name: DB_HOST\n  value: db',
+    `url: !text "postgres://ann:\${db:password}@db/shop"`,
   ])
     assert.equal(isUnsafe(ORIGINAL + added), false, added);
   assert.equal(isUnsafe(ORIGINAL.replace('pin: !sealed abc', 'port: 1')), false);

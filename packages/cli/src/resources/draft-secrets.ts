@@ -3,10 +3,13 @@ import { findLikelySecrets } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 
 const FILLED_SECRET = /!secret[ \t]+(?:[^\s#,\]}]|#\S)/u;
-const STORED_SECRET = /^(?<start>.*?)(?<marker>!(?:sealed|generate)\b.*)$/u;
-const HARMLESS_TAG = /^!(?:secret|sealed|generate|ref)\b/u;
-/** Also accepts the usual typos: `=`, or no space after the colon. */
-const KEY = /(?<![\w.-])(?<key>[\w.-]+)["']?[ \t]*[:=]/gu;
+const STORED_SECRET = /!(?:sealed|generate)\b.*/gu;
+/** The key of a line, or the dash of a list item that has none. */
+const LINE_START = /^[^:]*:|^-/u;
+const TEMPLATE_REFERENCE = /\$\{[^{}]*\}/gu;
+/** A key starts a line, a comment, or an entry in brackets. `=`, or no space after the colon, is a usual typo. */
+const KEY = /(?:^|[{[,#])([^{[,#:=]+)(?::|=(?=.))/gu;
+const HARMLESS_VALUE = /^(?:!(?:secret|sealed|generate|ref)\b|(?:null|~|true|false|!text)?(?:$| ?# ))/u;
 
 /** Whether an outline has a likely secret that the stored one lacks. */
 export function addsLikelySecret(name: string, before: Value, after: Value): boolean {
@@ -18,35 +21,49 @@ export function addsLikelySecret(name: string, before: Value, after: Value): boo
 export function mayHaveSecret(name: string, original: string, draft: string): boolean {
   if (FILLED_SECRET.test(draft)) return true;
   const originalLines = new Set(original.split('\n').map((line) => line.trim()));
-  const overwrittenStarts = [...originalLines].flatMap((line) => {
-    const { start = '', marker = '' } = STORED_SECRET.exec(line)?.groups ?? {};
-    return draft.includes(marker) ? [] : start.trim();
-  });
+  const overwrittenStarts = findStartsOfLostSecrets(originalLines, draft);
   const parents: { indent: number; key: string }[] = [];
+  let pairName = '';
   for (const rawLine of draft.split('\n')) {
-    const line = rawLine.trim();
     const indent = rawLine.search(/[^\s-]/u);
     if (indent < 0) continue;
-    while ((parents.at(-1)?.indent ?? -1) >= indent) parents.pop();
-    const fields = splitFields(rawLine.slice(indent));
-    const keys = [name, ...parents.map(({ key }) => key)];
-    const [, first] = fields;
-    if (first?.key !== undefined) parents.push({ indent, key: first.key });
-    if (originalLines.has(line)) continue;
-    const plain = fields.filter(({ text }) => text !== '' && !HARMLESS_TAG.test(text));
-    if (plain.length > 0 && overwrittenStarts.some((start) => line.startsWith(start))) return true;
+    const line = rawLine.trim();
+    const content = rawLine.slice(indent).replaceAll(TEMPLATE_REFERENCE, '');
+    const isComment = content.startsWith('#');
+    while (!isComment && (parents.at(-1)?.indent ?? -1) >= indent) parents.pop();
+    const keys = isComment ? [] : [name, ...parents.map(({ key }) => key)];
+    const fields = splitFields(content);
+    if (!isComment && fields[1] !== undefined) parents.push({ indent, key: fields[1].key });
+    const isNew = !originalLines.has(line);
     // A URL with a password is only recognized as a whole.
-    if (findLikelySecrets([], line).length > 0) return true;
-    for (const { key, text } of plain)
-      if (findLikelySecrets(key === undefined ? keys : [...keys, key], text).length > 0) return true;
+    if (isNew && findLikelySecrets([], content).length > 0) return true;
+    for (const { key, text } of fields) {
+      // In `{name: DB_PASSWORD, value: hunter2}`, the name is the real key.
+      if (key === 'name') pairName = text;
+      if (!isNew || HARMLESS_VALUE.test(text)) continue;
+      const path = key === '' ? keys : [...keys, key === 'value' ? pairName : key];
+      if (overwrittenStarts.has(getLineStart(line)) || findLikelySecrets(path, text).length > 0) return true;
+    }
   }
   return false;
 }
 
+/** Finds where a secret or a recipe is gone from the draft, as when someone types a new password over it. */
+function findStartsOfLostSecrets(originalLines: ReadonlySet<string>, draft: string): Set<string> {
+  const markers = new Set(draft.match(STORED_SECRET)?.map((marker) => marker.trim()));
+  const starts = [...originalLines].flatMap((line) => {
+    const index = line.search(STORED_SECRET);
+    return index < 0 || markers.has(line.slice(index)) ? [] : getLineStart(line.slice(0, index));
+  });
+  return new Set(starts);
+}
+
+function getLineStart(line: string): string {
+  return LINE_START.exec(line)?.[0] ?? '';
+}
+
 /** The first field is the text before any key. */
-function splitFields(line: string): { key: string | undefined; text: string }[] {
-  const parts = line.split(KEY);
-  return parts.flatMap((part, index) =>
-    index % 2 === 0 ? { key: parts[index - 1], text: part.replace(/[\s"',[\]{}]+/gu, ' ').trim() } : [],
-  );
+function splitFields(line: string): { key: string; text: string }[] {
+  const parts = line.split(KEY).map((part) => part.replace(/[\s"',[\]{}]+/gu, ' ').trim());
+  return parts.flatMap((text, index) => (index % 2 === 0 ? { key: parts[index - 1] ?? '', text } : []));
 }

@@ -120,7 +120,7 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
         const reply = canAsk() ? await ask('Edit again? (yes/no) ') : 'no';
         if (reply.trim().toLowerCase().startsWith('y')) continue;
         // The draft may be in any encoding, even one that was refused.
-        const draft = (await readFile(file, 'latin1')).replaceAll('\0', '');
+        const draft = (await readFile(file, 'utf8')).replaceAll('\0', '');
         if (isLookup || mayHaveSecret(name, text, draft))
           throw usageErrorWithoutHelp(`the YAML is not a valid value, and ${DRAFT_DELETED}`);
         shouldKeep = true;
