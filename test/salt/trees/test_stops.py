@@ -246,6 +246,7 @@ class Stops(unittest.TestCase):
             "#!py\ndef run():\n    return {'base': {'*': ['db'] * (__grains__['rack'] == 'a')}}": True,
             "#!py\ndef run():\n    return {'base': {'*': ['db'] * (__salt__['config.get']('rack') == 'a')}}": True,
             "{% set call = salt %}base: {'*': [{{ 'db' if call['config.get']('rack')[0] == 'a' }}]}": True,
+            "{% set call = salt %}base: {'*': [{{ 'db' if call['match.grain']('rack:a*') }}]}": True,
         }.items():
             with self.subTest(top):
                 master.write({"top.sls": top})

@@ -9,7 +9,9 @@ _COMMENT = re.compile(r"\{#.*?#\}|^[ \t]*#[^{\n]*$", re.DOTALL | re.MULTILINE)
 # The functions named here can read grains too, or render another template, but their calls aren't recorded.
 _READS_GRAINS = re.compile(
     r"(?<![a-z])grains(?!_*\W+(get\W+)?id\b)"
-    r"|salt_*\W+(match\W+(?!glob|pcre|list)\w|slsutil\W+renderer)"
+    r"|salt_*\W+match\W+(?!glob|pcre|list)\w|slsutil\W+renderer"
+    # A template may have another name for `salt`.
+    r"|\bmatch\W+(grain|compound|ipcidr|filter_by|search_by)(_pcre)?\W*\("
 )
 _PRINTS_NOTHING = re.compile(r"\{%-?\s*(set\s+\w+\s*=|import(_\w+)?\b|from\b).*?%\}", re.DOTALL)
 _FROM_LINE_WITH_JINJA = re.compile(r"[^\n]*\{[%{].*", re.DOTALL)
