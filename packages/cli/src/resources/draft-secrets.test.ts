@@ -9,6 +9,7 @@ test('a draft that is not YAML counts as secret if a new line looks like a secre
   for (const added of [
     'db_password: hunter2',
     'db_password:hunter2\r',
+    'db_password hunter2',
     'db_password = "hunter2',
     'db: {"user": "ann", "password": "hunter2"',
     'users:\n  - name: ann\n    password: hunter2',
@@ -38,6 +39,7 @@ test('other drafts are kept', () => {
     'db_password: !generate {type: password}',
     'passwords:\n  ann: !secret\nmotd: hello',
     'db_password: null',
+    'motd: |\n  password rules are on the wiki',
     'db_password: !ref "db:password:main"',
     'use_password: true # for now',
     'passwords:\n  # Ask Ann',

@@ -9,6 +9,7 @@ const LINE_START = /^[^:]*:|^-/u;
 const TEMPLATE_REFERENCE = /\$\{[^{}]*\}/gu;
 /** A key starts a line, a comment, or an entry in brackets. `=`, or no space after the colon, is a usual typo. */
 const KEY = /(?:^|[{[,#])([^{[,#:=]+)(?::|=(?=.))/gu;
+const KEY_WITHOUT_COLON = /^[\w.-]+(?= +[^\s:=]\S*\s*$)/u;
 const HARMLESS_VALUE = /^(?:!(?:secret|sealed|generate|ref)\b|(?:null|~|true|false|!text)?(?:$| ?# ))/u;
 
 /** Whether an outline has a likely secret that the stored one lacks. */
@@ -64,6 +65,9 @@ function getLineStart(line: string): string {
 
 /** The first field is the text before any key. */
 function splitFields(line: string): { key: string; text: string }[] {
-  const parts = line.split(KEY).map((part) => part.replace(/[\s"',[\]{}]+/gu, ' ').trim());
+  const parts = line
+    .replace(KEY_WITHOUT_COLON, '$&:')
+    .split(KEY)
+    .map((part) => part.replace(/[\s"',[\]{}]+/gu, ' ').trim());
   return parts.flatMap((text, index) => (index % 2 === 0 ? { key: parts[index - 1] ?? '', text } : []));
 }
