@@ -1,12 +1,25 @@
 // Finds conditions that compare values of different types, which are valid but never match.
-import { listComparedValues, type RuleCondition, type RuleValue } from '@colonnade/contracts';
+import {
+  listComparedValues,
+  RULE_COMPARISONS,
+  type RuleCondition,
+  type RuleValue,
+} from '@colonnade/contracts';
 import { getInventoryFact } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 import type { Estate } from '../../estate/estate.ts';
 import { readAllFacts } from './all-facts.ts';
 
 type ValueKind = 'text' | 'a number' | 'a boolean' | 'other';
-export type TypeMismatch = { kind: ValueKind; problem: string; advice: string };
+/** A sample of each JavaScript type that a field has. An integer is a `bigint`, and a decimal is a `number`. */
+type FieldSamples = Map<string, Value>;
+export type TypeMismatch = {
+  kind: ValueKind;
+  /** The field's type, if an integer is compared with a decimal. */
+  numberType?: string;
+  problem: string;
+  advice: string;
+};
 
 const TRUE_SPELLING = /^(?:true|yes|on|1)$/iu;
 const FALSE_SPELLING = /^(?:false|no|off|0|)$/iu;
@@ -27,18 +40,16 @@ export async function findTypeMismatches(
   signal: AbortSignal | undefined,
 ): Promise<Map<RuleCondition, TypeMismatch>> {
   const byField = Map.groupBy(conditions, ({ field }) => field);
-  const kinds = new Map<string, Set<ValueKind>>();
+  const samples = new Map<string, FieldSamples>();
   const unresolvedFields = new Set([...byField.keys()].filter(isProperty));
   for await (const facts of unresolvedFields.size === 0 ? [] : readAllFacts(store, incomingFacts, signal)) {
     for (const field of unresolvedFields) {
       const fact = getInventoryFact(field, facts);
       if (fact === undefined || fact === null) continue;
-      const fieldKinds = new Set([
-        ...(kinds.get(field) ?? []),
-        ...(Array.isArray(fact) ? fact : [fact]).map(classifyValue),
-      ]);
-      kinds.set(field, fieldKinds);
-      if (!byField.get(field)?.some((condition) => findMismatch(condition, fieldKinds)))
+      const fieldSamples = samples.get(field) ?? new Map();
+      samples.set(field, fieldSamples);
+      for (const item of Array.isArray(fact) ? fact : [fact]) fieldSamples.set(typeof item, item);
+      if (!byField.get(field)?.some((condition) => findMismatch(condition, [...fieldSamples.values()])))
         unresolvedFields.delete(field);
     }
     if (unresolvedFields.size === 0) break;
@@ -46,7 +57,10 @@ export async function findTypeMismatches(
   const mismatches = new Map<RuleCondition, TypeMismatch>();
   for (const condition of conditions) {
     const { field } = condition;
-    const mismatch = findMismatch(condition, isProperty(field) ? kinds.get(field) : new Set(['text']));
+    const mismatch = findMismatch(
+      condition,
+      isProperty(field) ? [...(samples.get(field)?.values() ?? [])] : [''],
+    );
     if (mismatch !== undefined) mismatches.set(condition, mismatch);
   }
   return mismatches;
@@ -59,11 +73,12 @@ export async function findTypeMismatches(
  */
 export function defeatsExclusion(
   condition: RuleCondition,
-  { kind }: TypeMismatch,
+  { kind, numberType }: TypeMismatch,
   exclusions: readonly RuleCondition[],
 ): boolean {
-  if (condition.op === 'glob') return true;
+  if (listComparedValues(condition).length === 0) return true;
   const values = exclusions.filter(({ field }) => field === condition.field).flatMap(listComparedValues);
+  if (numberType !== undefined) return hasMistypedNumber(listComparedValues(condition), numberType, values);
   const candidates = values.filter((value) => classifyValue(value) === kind);
   return listComparedValues(condition).some((value) => {
     const isBoolean = kind === 'a boolean' || typeof value === 'boolean';
@@ -97,23 +112,50 @@ function meansSame(a: RuleValue, b: RuleValue): boolean {
 }
 
 /** Finds a mismatch if the field has only one kind, and the condition needs another. */
-function findMismatch(
-  condition: RuleCondition,
-  kinds: ReadonlySet<ValueKind> | undefined,
-): TypeMismatch | undefined {
-  const [kind, other] = kinds ?? [];
+function findMismatch(condition: RuleCondition, samples: readonly Value[]): TypeMismatch | undefined {
+  const [kind, other] = new Set(samples.map(classifyValue));
   if (kind === undefined || kind === 'other' || other !== undefined) return undefined;
-  if (condition.op === 'glob' && kind !== 'text') {
-    const problem = `compares ${condition.field}, which is ${kind}, with a glob`;
-    return { kind, problem, advice: 'Use the operator like, which also matches numbers and booleans' };
-  }
+  const describe = (operand: string, advice: string = ADVICE[kind]): TypeMismatch => ({
+    kind,
+    problem: `compares ${condition.field}, which is ${kind}, with ${operand}`,
+    advice,
+  });
+  if (condition.op === 'glob' && kind !== 'text')
+    return describe('a glob', 'Use the operator like, which also matches numbers and booleans');
+  if (kind === 'a boolean' && missesBooleans(condition))
+    return describe('something else', 'Use the operator eq with true or false');
   const values = listComparedValues(condition);
   // A list such as [12, "12"] covers both.
   const candidates = values.filter((value) => classifyValue(value) === kind);
   const mismatched = values
     .filter((value) => classifyValue(value) !== kind && classifyValue(value) !== 'other')
     .find((value) => !candidates.some((candidate) => meansSame(value, candidate)));
-  if (mismatched === undefined) return undefined;
-  const problem = `compares ${condition.field}, which is ${kind}, with ${classifyValue(mismatched)}`;
-  return { kind, problem, advice: ADVICE[kind] };
+  if (mismatched !== undefined) return describe(classifyValue(mismatched));
+  const numberType = typeof samples[0];
+  if (kind !== 'a number' || samples.length > 1) return undefined;
+  if (!hasMistypedNumber(values, numberType, values)) return undefined;
+  const mismatch =
+    numberType === 'bigint'
+      ? describe('a decimal', 'Write it without a decimal point, as the inventories do')
+      : describe('an integer', 'Write it with a decimal point, as the inventories do');
+  return { ...mismatch, numberType };
+}
+
+/** Whether the condition orders booleans, or spells one in a way that `like` doesn't match. */
+function missesBooleans(condition: RuleCondition): boolean {
+  if (condition.op === 'like') return /^(?:yes|no|on|off|1|0)$/iu.test(condition.pattern);
+  return RULE_COMPARISONS.some((op) => op === condition.op);
+}
+
+/** Looks for `4.0` where the field has integers, or `4` where it has decimals, unless `others` has the right form too. */
+function hasMistypedNumber(
+  values: readonly RuleValue[],
+  numberType: string,
+  others: readonly RuleValue[],
+): boolean {
+  const covered = new Set(others.filter((other) => typeof other === numberType).map(Number));
+  return values.some(
+    (value) =>
+      classifyValue(value) === 'a number' && Number.isInteger(Number(value)) && !covered.has(Number(value)),
+  );
 }

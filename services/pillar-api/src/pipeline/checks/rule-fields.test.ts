@@ -6,6 +6,8 @@ const SUBNET = '10.9.0.0/16';
 const grains = {
   osrelease: '11',
   cpus: 2,
+  load: 1.5,
+  sizes: [1, 1.5],
   ipv4: ['10.9.0.1'],
   network: SUBNET,
   site: { zone: 'dmz' },
@@ -36,12 +38,16 @@ const DEAD_EXCLUSIONS: [rule: object, advice: RegExp][] = [
   [{ ...IS_11, op: 'ne' }, /in quotes/u],
   [{ not: { any: [onGrain('osrelease', 'in', { values: [11, '22.04'] })] } }, /in quotes/u],
   [onGrain('cpus', 'ne', { value: '2' }), /without quotes/u],
+  [onGrain('sizes', 'ne', { value: '2' }), /without quotes/u],
   [onGrain('public', 'ne', { value: 'true' }), /true or false/u],
   [{ not: onGrain('public', 'in', { values: ['Yes', 1] }) }, /true or false/u],
   [onGrain('legacy', 'ne', { value: true }), /in quotes/u],
   [onGrain('cpus', 'ne', { value: false }), /Write a number/u],
   [{ not: onGrain('cpus', 'glob', { pattern: '2*' }) }, /operator like/u],
   [{ not: onGrain('public', 'glob', { pattern: 'true' }) }, /operator like/u],
+  [{ not: onGrain('public', 'like', { pattern: 'yes' }) }, /true or false/u],
+  [{ not: onGrain('public', 'ge', { value: 1 }) }, /true or false/u],
+  [onGrain('load', 'ne', { value: 2 }), /with a decimal point/u],
   [{ not: onGrain('site.zoen', 'eq', { value: 'dmz' }) }, /Did you mean properties.grains.site.zone\?/u],
   [onGrain('site.area', 'absent', {}), /Check the name/u],
 ];
@@ -55,6 +61,9 @@ test('every route refuses an exclusion that can never match', async (t) => {
   }
   for (const condition of [IN_SUBNET, { ...IS_11, value: 11n }])
     assert.match(await findPlanProblems(toCollection({ not: condition })), /would exclude nobody/u);
+  // In a plan, a JavaScript number is a decimal.
+  const problems = await findPlanProblems(toCollection(onGrain('cpus', 'ne', { value: 2 })));
+  assert.match(problems, /without a decimal point/u);
   assert.equal((await store.getCollection('safe'))?.rule, undefined);
   // A condition that is already stored is still new under `not`.
   await setRule(IS_11);
@@ -83,6 +92,11 @@ test('a condition is accepted if it can match, or if it only selects', async (t)
     { not: onGrain('osrelease', 'glob', { pattern: '1*' }) },
     { not: onGrain('cpus', 'like', { pattern: '2*' }) },
     onGrain('cpus', 'glob', { pattern: '2*' }),
+    { not: onGrain('public', 'like', { pattern: 'True' }) },
+    { not: onGrain('load', 'ge', { value: 2 }) },
+    onGrain('load', 'ne', { value: 2.5 }),
+    onGrain('cpus', 'ne', { value: 2.5 }),
+    onGrain('sizes', 'ne', { value: 2 }),
     { not: onGrain('site.zone', 'eq', { value: 'dmz' }) },
     { not: onGrain('lab.zone', 'eq', { value: 'dmz' }) },
   ])
