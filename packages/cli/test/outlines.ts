@@ -195,6 +195,7 @@ export function testOutlines(cli: () => TestCli): void {
     assert.equal(await countDrafts('refused', '$adb_password: hunter2', 7), 0);
     assert.equal(await countDrafts('refused', '$adb_password: hunter2\\nports: [1', 2), 0);
     assert.equal(await countDrafts('refused', '$aports: [1', 2), 1);
+    assert.equal(await countDrafts('refused', '$ahost: !ref nowhere # password: hunter2'), 0);
     for (const name of ['colonnade_secret/refused', 'refused']) await run(`pillar delete ${name} --yes`);
   });
 

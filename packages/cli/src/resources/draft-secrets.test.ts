@@ -18,6 +18,8 @@ test('a draft that is not YAML counts as secret if a new line looks like a secre
     'db_password: |\n  hunter2',
     'url: postgres://ann:hunter2@db/shop',
     'word: !secret hunter2',
+    'word: !secrte hunter2',
+    'word: !Secret hunter2',
     'db_password: aGVsbG8xMjM0NQ==',
     'passwords:\n- aGVsbG8xMjM0NTY=',
     'passwords:\n# Staff\n  ann: hunter2',
@@ -27,6 +29,7 @@ test('a draft that is not YAML counts as secret if a new line looks like a secre
   ])
     assert.equal(isUnsafe(ORIGINAL + added), true, added);
   assert.equal(isUnsafe(ORIGINAL.replace('!sealed abc', '4711')), true);
+  assert.equal(isUnsafe(ORIGINAL.replace('abc', 'hunter2')), true);
   assert.equal(mayHaveSecret('app', 'pins:\n  - !sealed abc\n', 'pins:\n  - 4711\nports: ['), true);
 });
 
@@ -39,6 +42,9 @@ test('other drafts are kept', () => {
     'db_password: !generate {type: password}',
     'passwords:\n  ann: !secret\nmotd: hello',
     'db_password: null',
+    'db_password: !generate\n  type: password',
+    'motd: hello !world',
+    'id: !int 1',
     'motd: |\n  password rules are on the wiki',
     'db_password: !ref "db:password:main"',
     'use_password: true # for now',

@@ -10,7 +10,9 @@ const TEMPLATE_REFERENCE = /\$\{[^{}]*\}/gu;
 /** A key starts a line, a comment, or an entry in brackets. `=`, or no space after the colon, is a usual typo. */
 const KEY = /(?:^|[{[,#])([^{[,#:=]+)(?::|=(?=.))/gu;
 const KEY_WITHOUT_COLON = /^[\w.-]+(?= +[^\s:=]\S*\s*$)/u;
-const HARMLESS_VALUE = /^(?:!(?:secret|sealed|generate|ref)\b|(?:null|~|true|false|!text)?(?:$| ?# ))/u;
+/** A misspelled `!secret`, or text in the place of a stored secret's ID. */
+const DOUBTFUL_TAG = /^!(?!(?:secret|generate|ref|text|int|binary|!\w+)\b)\S+ +\S/u;
+const HARMLESS_VALUE = /^(?:!(?:secret|generate|ref)\b|(?:null|~|true|false|!text)?(?:$| ?# ))/u;
 
 /** Whether an outline has a likely secret that the stored one lacks. */
 export function addsLikelySecret(name: string, before: Value, after: Value): boolean {
@@ -18,12 +20,17 @@ export function addsLikelySecret(name: string, before: Value, after: Value): boo
   return findLikelySecrets([name], after).some(({ text }) => !stored.has(text));
 }
 
+export function hasSecretInComment(draft: string): boolean {
+  return mayHaveSecret('', '', draft.match(/(?<!\S)#.*/gu)?.join('\n') ?? '');
+}
+
 /** Reads a draft line by line, because it isn't valid YAML. */
 export function mayHaveSecret(name: string, original: string, draft: string): boolean {
   if (FILLED_SECRET.test(draft)) return true;
   const originalLines = new Set(original.split('\n').map((line) => line.trim()));
   const overwrittenStarts = findStartsOfLostSecrets(originalLines, draft);
-  const parents: { indent: number; key: string }[] = [];
+  const storedMarkers = new Set(original.match(STORED_SECRET));
+  const parents: { indent: number; key: string; text: string }[] = [];
   let pairName = '';
   for (const rawLine of draft.split('\n')) {
     const indent = rawLine.search(/[^\s-]/u);
@@ -33,15 +40,17 @@ export function mayHaveSecret(name: string, original: string, draft: string): bo
     const isComment = content.startsWith('#');
     while (!isComment && (parents.at(-1)?.indent ?? -1) >= indent) parents.pop();
     const keys = isComment ? [] : [name, ...parents.map(({ key }) => key)];
+    const isInRecipe = !isComment && parents.at(-1)?.text === '!generate';
     const fields = splitFields(content);
-    if (!isComment && fields[1] !== undefined) parents.push({ indent, key: fields[1].key });
-    const isNew = !originalLines.has(line);
+    if (!isComment && fields[1] !== undefined) parents.push({ indent, ...fields[1] });
+    const isNew = !originalLines.has(line) && !isInRecipe;
     // A URL with a password is only recognized as a whole.
     if (isNew && findLikelySecrets([], content).length > 0) return true;
     for (const { key, text } of fields) {
       // In `{name: DB_PASSWORD, value: hunter2}`, the name is the real key.
       if (key === 'name') pairName = text;
-      if (!isNew || HARMLESS_VALUE.test(text)) continue;
+      if (!isNew || HARMLESS_VALUE.test(text) || storedMarkers.has(text)) continue;
+      if (DOUBTFUL_TAG.test(text)) return true;
       const path = key === '' ? keys : [...keys, key === 'value' ? pairName : key];
       if (overwrittenStarts.has(getLineStart(line)) || findLikelySecrets(path, text).length > 0) return true;
     }

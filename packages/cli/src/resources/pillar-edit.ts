@@ -32,7 +32,7 @@ import { escapeText } from '../terminal/escape.ts';
 import { assertSecretsReadAsWritten, warnAboutOutlineRespellings } from '../terminal/input.ts';
 import { ask, canAsk, YES_OPTION } from '../terminal/prompt.ts';
 import { isWholeSecret } from '../terminal/results.ts';
-import { addsLikelySecret, mayHaveSecret } from './draft-secrets.ts';
+import { addsLikelySecret, hasSecretInComment, mayHaveSecret } from './draft-secrets.ts';
 import { formatMarkerPaths, overwritesSecret } from './outline-losses.ts';
 import { readPillar, requirePillarOutline, writeOutline } from './outline-write.ts';
 import { PILLAR_ARGUMENT, TARGET_OPTIONS } from './target.ts';
@@ -74,7 +74,8 @@ export const pillarEditCommand = defineCommand({
       const isUnsafe =
         isLookupPillar(pillar) ||
         overwritesSecret(before, edited.value) ||
-        addsLikelySecret(pillar.name, before, edited.value);
+        addsLikelySecret(pillar.name, before, edited.value) ||
+        hasSecretInComment(await draft.readText());
       session.out.note(isUnsafe ? DRAFT_DELETED : `your edits are saved in ${draft.keep()}`);
       if (error instanceof ColonnadeError && error.code === 'precondition_failed') {
         await showConcurrentChange(session, pillar.pid, outlineToYaml(before));
@@ -100,6 +101,7 @@ type Draft = AsyncDisposable & {
    * @throws ColonnadeError `misconfigured` if the editor fails or the user gives up
    */
   edit(isLookup: boolean): Promise<ParsedInput>;
+  readText(): Promise<string>;
   /** @returns the path of the kept file */
   keep(): string;
 };
@@ -110,7 +112,10 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
   const file = path.join(dir, `${name.replaceAll(/[^A-Za-z0-9_-]/gu, '_').slice(0, 64)}.yaml`);
   await writeFile(file, text, { mode: 0o600, flag: 'wx' });
   let shouldKeep = false;
+  // The draft may be in any encoding, even one that was refused.
+  const readText = async () => (await readFile(file, 'utf8')).replaceAll('\0', '');
   return {
+    readText,
     async edit(isLookup) {
       for (;;) {
         await runEditor(file, env);
@@ -119,9 +124,7 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
         process.stderr.write(`${result}\n`);
         const reply = canAsk() ? await ask('Edit again? (yes/no) ') : 'no';
         if (reply.trim().toLowerCase().startsWith('y')) continue;
-        // The draft may be in any encoding, even one that was refused.
-        const draft = (await readFile(file, 'utf8')).replaceAll('\0', '');
-        if (isLookup || mayHaveSecret(name, text, draft))
+        if (isLookup || mayHaveSecret(name, text, await readText()))
           throw usageErrorWithoutHelp(`the YAML is not a valid value, and ${DRAFT_DELETED}`);
         shouldKeep = true;
         throw usageErrorWithoutHelp(`the YAML is not a valid value; your edits are saved in ${file}`);
