@@ -27,7 +27,7 @@ export function describeGeneration(generation: OperationResponse<'GET /generatio
       refresh: generation.refresh,
       failed:
         failed_count > 0
-          ? `${formatQuantity(Number(failed_count), 'minion')}, not told to refresh`
+          ? `${formatQuantity(Number(failed_count), 'minion')}, not told to refresh unless a lookup secret changed`
           : undefined,
       'not shown': omittedCount > 0 ? `${omittedCount} more, included in the counts` : undefined,
     },

@@ -12,7 +12,7 @@ export const GENERATION_COMMANDS = [
     group: 'follow the runs that compile changed pillars for hooks',
     summary: 'show one generation, with the minions that it updated and those that failed',
     details:
-      'A minion that failed keeps its old policies and is not told to refresh. While a node-ready hook is installed, it gets its last accepted pillar, unless its master has --serve live.',
+      'A minion that failed keeps its old policies and is not told to refresh, unless one of its lookup secrets has changed. While a node-ready hook is installed, it gets its last accepted pillar, unless its master has --serve live.',
     args: { id: { help: 'its start time, as shown by "generation list"' } },
     examples: [['generation get 2026-01-31T12:00:00.000Z', 'one generation']],
     calls: 'GET /generations/:id',
@@ -90,7 +90,7 @@ export function getGenerationOutputFields(
     ...failed.map(
       (failure): OutputField => [
         formatMinion(failure),
-        `${formatValue(failure.reason)}; refresh ${failure.refresh}`,
+        `${formatValue(failure.reason)}; refresh ${failure.refresh} unless a lookup secret changed`,
       ],
     ),
     ...timing.map(({ step, ms }): OutputField => [step, `${ms} ms`]),

@@ -203,7 +203,7 @@ export const zGenerationDetail = z.strictObject({
   timing: z.array(z.strictObject({ step: z.string(), ms: int() })).optional(),
   /** Minions with new policies, at most LIMITS.generationMinions. */
   updated: z.array(zMinionRef),
-  /** Minions that keep their old policies and are not told to refresh. The same limit applies. */
+  /** Minions that keep their old policies. Only a changed lookup secret refreshes them. The same limit applies. */
   failed: z.array(zMinionRef.extend({ reason: secretField(z.string()), refresh: z.literal('withheld') })),
   /** The number of minions omitted from the two lists because of the limit. The counts include them. */
   names_left_out: int({ min: 0 }),
