@@ -94,7 +94,7 @@ export function assertSafeKeyVersionChange(
       if (destruction !== undefined && !destruction.isErased) return;
       throw new ColonnadeError(
         'conflict',
-        `version ${version} ${destruction === undefined ? 'is not destroyed' : 'is gone'}`,
+        `version ${version} ${destruction === undefined ? 'is not destroyed' : 'is gone, because its undo period has ended'}`,
       );
     case 'erase':
       if (destruction !== undefined && !destruction.isErased && status.nowMs >= destruction.eraseAfterMs)

@@ -106,7 +106,7 @@ async function assertVersionUnused(
   if (values > 0)
     throw new ColonnadeError(
       'conflict',
-      `${formatQuantity(values, 'value is', 'values are')} stored under ${kid}`,
+      `${formatQuantity(values, 'value is', 'values are')} stored under ${kid}: rotate the key if this version is active, and run "colonnade key rewrap" first`,
     );
   if ((await store.readClosedKids()).includes(kid)) return;
   const reason = `version ${version} can still decrypt: raise the minimum version above it first`;

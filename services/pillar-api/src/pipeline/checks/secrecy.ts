@@ -39,7 +39,7 @@ export function createPlainOverSecretError(name: string, path: readonly PathStep
   const option = path.length === 0 ? '' : ' --field';
   return new ColonnadeError(
     'conflict',
-    `${describeFieldPath(path, name)} is secret, and an edit can't make it plain. To change it, write !secret before the new value, or use "colonnade pillar replace${option}". To make it plain, use "colonnade pillar unseal${option}", or remove it first`,
+    `${describeFieldPath(path, name)} is secret, and an edit can't make it plain. To change it, use "colonnade pillar replace${option}", or write !secret before the new value in a file or in the console. To make it plain, use "colonnade pillar unseal${option}", or remove it first`,
   );
 }
 
