@@ -66,6 +66,26 @@ test('a refused write names the invalid field', async () => {
   assert.equal(policies?.ignored[0]?.name, 'rule/firewall');
 });
 
+test('a technique gets a schema only if its enabled directives fit it', async () => {
+  const { parameters: _, ...untyped } = SSHD;
+  const typed = { ...untyped, parameters: { type: 'object', required: ['text'] } };
+  const { pid } = await put('technique/banner/1', untyped);
+  await put('directive/old', { technique: 'banner/1', parameters: { line: 'Hello' } });
+  await put('directive/off', { technique: 'banner/1', enabled: false });
+  await assert.rejects(createEstateWriter(world.api).update(pid, typed), /rejects directive\/old in base/);
+  async function importPillars(values: object): Promise<void> {
+    const lines = Object.entries(values).map(
+      ([name, value]) => `${JSON.stringify({ kind: 'pillar', ...ROOT, name, value })}\n`,
+    );
+    const headers = { 'content-type': 'application/x-ndjson' };
+    const body = new Blob(lines).stream();
+    await (await world.api.stream('POST', '/import?format=json', { body, headers })).text();
+  }
+  await assert.rejects(importPillars({ 'technique/banner/1': typed }), /rejects directive\/old in base/);
+  const directive = { technique: 'banner/1', parameters: { text: 'Hello' } };
+  await importPillars({ 'technique/banner/1': typed, 'directive/old': directive });
+});
+
 test('an editor can write rules, but not techniques', async () => {
   const { token } = await callApi<{ token: string }>('POST', '/tokens', { sub: 'editor', roles: ['editor'] });
   const { pillar } = createEstateWriter(createApiClient(world.stack.api.url, token));

@@ -11,17 +11,19 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
 import { getRuleSet } from '@colonnade/merge';
+import { getDefinitionKind } from '@colonnade/policies';
 import { yieldIfBusy } from '@colonnade/service-kit/scheduling';
 import type { Principal } from '../auth/authenticate.ts';
 import { viewPlanOutcome } from '../effects/coverage.ts';
 import { getNewValue, withDeferredStepValue } from '../effects/simulate-mutations.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Actor, ChangeProblem, RecordChange } from '../estate/pipeline-types.ts';
+import type { Actor, ChangeProblem, PillarRecordChange, RecordChange } from '../estate/pipeline-types.ts';
 import { readClockAndChangedKeys } from '../estate/read-snapshot.ts';
 import { listPerMinionRecipes } from '../generated-values/slots.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import { computeImportedMemberships } from '../minions/membership/reconcile.ts';
 import { listMinionFacingPillars } from '../pipeline/records.ts';
+import { checkDirectivesFitNewSchema } from '../policies/check-directives.ts';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import type { ExchangeGateway } from '../subscriptions/exchange.ts';
 import type { Telemetry } from '../telemetry.ts';
@@ -106,6 +108,7 @@ export async function importEstate(
   const shelf = createShelf<CheckedChange>();
   const mergeWarnings = createMergeWarningCollector(showsEffects);
   const services: ImportedService[] = [];
+  const definitions = new Map<number, PillarRecordChange>();
   let isExport = false;
   let hasInventories = false;
   const onWholeExport = () => {
@@ -128,7 +131,10 @@ export async function importEstate(
           if (planned.change.kind === 'service.put') services.push({ line, record: planned.change.record });
           const mutation =
             planned.seal === undefined ? planned.change : withDeferredStepValue(planned.change, null);
-          const record = withoutEarlierContent(toRecordChange({ change: mutation, stored: planned.stored }));
+          const fullRecord = toRecordChange({ change: mutation, stored: planned.stored });
+          if (fullRecord.kind === 'pillar' && getDefinitionKind(fullRecord.after?.name ?? '') !== undefined)
+            definitions.set(line, fullRecord);
+          const record = withoutEarlierContent(fullRecord);
           if (!canHaveEffects(record)) continue;
           if (dryRun) mergeWarnings.add(line, planned.key, mutation, record);
           if (isKept(record)) keep({ mutation, record });
@@ -144,6 +150,9 @@ export async function importEstate(
         signal.throwIfAborted();
       },
     );
+    // An export must remain importable, even if its directives didn't fit.
+    if (!isExport)
+      await checkNewSchemas({ store, schemas, caller: principal.rateKey }, definitions, dryRun, reporter);
     const buildDryRunReport = () => reporter.report({ dry_run: true, clock: comparedClock.tick });
     if (reporter.refusedCount > 0) return buildDryRunReport();
     reporter.warn(await findRemovedTypeWarnings(store, services));
@@ -171,6 +180,22 @@ export async function importEstate(
     if (!dryRun) await staging.drop();
     throw error;
   }
+}
+
+/** @param definitions the file's changes to techniques, directives and rules, by line */
+async function checkNewSchemas(
+  deps: Parameters<typeof checkDirectivesFitNewSchema>[0],
+  definitions: ReadonlyMap<number, PillarRecordChange>,
+  dryRun: boolean,
+  reporter: ImportReporter,
+): Promise<void> {
+  const changes = [...definitions.values()];
+  for (const [line, change] of definitions)
+    await checkDirectivesFitNewSchema(deps, change, changes).catch((error) => {
+      if (!(error instanceof ColonnadeError) || error.code !== 'unprocessable') throw error;
+      if (!dryRun) throw withLineNumber(line, error);
+      reporter.refuse(line, error);
+    });
 }
 
 async function usesReviews(store: Estate['store']): Promise<boolean> {
