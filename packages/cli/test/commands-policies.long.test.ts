@@ -69,4 +69,59 @@ describe('commands for policies', () => {
       ncf/post-hooks.d/post.write_technique.commit.sh . own; git ls-tree -r --name-only HEAD`);
     assert.equal(committed.replaceAll('techniques/c/own/1/', ''), 'by-hand\ninit.sls\ntechnique.yaml\n');
   });
+
+  const readState = (repository: string) =>
+    sh(`cd ${repository}; git log --oneline; git status --short; colonnade technique list --json`);
+
+  test('a write or a deletion refuses --propose and --emergency before it changes anything', async () => {
+    await sh(
+      'colonnade technique init --repository asked; colonnade technique write c/asked/1 motd --repository asked',
+    );
+    const state = await readState('asked');
+    for (const option of ['--propose', '--emergency']) {
+      const rest = `--repository asked --yes ${option} --reason why`;
+      const written = await sh(`colonnade technique write c/asked/2 motd ${rest}`, 2);
+      assert.match(written, new RegExp(`technique reload --repository \\S+asked ${option} --reason`));
+      const deleted = await sh(`colonnade technique delete asked/1 ${rest}`, 2);
+      assert.match(deleted, new RegExp(`pillar delete technique/asked/1 --base ${option} --reason`));
+    }
+    assert.equal(await readState('asked'), state);
+  });
+
+  test('a new schema is refused while a directive does not fit it', async () => {
+    const write = 'colonnade technique write c/typed/1 typed --repository schemas';
+    const requireField = (field: string) =>
+      `echo '{instances: one, parameters: {type: object, required: [${field}]}}' > typed/technique.yaml`;
+    await sh(`colonnade technique init --repository schemas; cp -r motd typed; ${write}
+      echo 'line: Hello' | colonnade directive create greet typed/1 --root --parameters -`);
+    const state = await readState('schemas');
+    assert.match(await sh(`${requireField('text')}; ${write}`, 7), /directive\/greet in base.*text/);
+    assert.equal(await readState('schemas'), state);
+    const reload = `cp typed/* schemas/techniques/c/typed/1; git -C schemas commit -qam 'By hand'
+      colonnade technique reload --repository schemas --yes`;
+    assert.match(await sh(reload, 7), /directive\/greet in base.*text/);
+    assert.match(await sh(`${requireField('line')}; ${write}`), /loaded, clock/);
+  });
+
+  // This test comes last, because its protection holds every later write.
+  test('under a protection, a write is refused before the commit, with steps that work', async () => {
+    const write = (version: number) => `colonnade technique write c/held/${version} motd --repository held`;
+    await sh(`colonnade technique init --repository held; ${write(1)}
+      colonnade token create lead --role admin; colonnade collection create prod
+      colonnade protection set prod --collection prod --approver lead`);
+    const state = await readState('held');
+    assert.match(await sh(write(2), 5), /protection prod.*technique reload --repository \S+held --propose/s);
+    assert.equal(await readState('held'), state);
+    // Nothing is held if the technique is unchanged.
+    await sh(write(1));
+    // An edited hook may do anything, so it runs.
+    const edited = await sh(
+      `echo '# Edited' >> held/ncf/post-hooks.d/post.write_technique.reload.sh; ${write(2)}`,
+      7,
+    );
+    assert.match(edited, /may differ.*colonnade technique reload --repository \S+held/);
+    await sh(`rm held/ncf/*/*reload.sh; ${write(3)}`);
+    const propose = 'colonnade technique reload --repository held --propose --reason why --yes';
+    assert.match(await sh(propose, 9), /Proposal \w+ is pending/);
+  });
 });

@@ -1,8 +1,9 @@
-import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { runProgramSync } from '@colonnade/service-kit/subprocess';
 import type { Session } from '../session.ts';
+import { quoteShellWord } from '../terminal/next-steps.ts';
 
 /** A change to one technique. `folder` is its path inside the repository; `source` holds its new files. */
 type TechniqueEdit = {
@@ -27,6 +28,7 @@ const RELOAD_HOOK_SCRIPT = `#!/bin/sh
 # Loads the committed techniques into Colonnade. Arguments: REPOSITORY TECHNIQUE
 exec colonnade technique reload --repository "$1" --yes
 `;
+const DEFAULT_HOOKS = Object.entries({ commit: COMMIT_HOOK_SCRIPT, reload: RELOAD_HOOK_SCRIPT });
 
 /**
  * Creates the hook folders and the default commit and reload hooks, without overwriting existing files.
@@ -35,8 +37,8 @@ exec colonnade technique reload --repository "$1" --yes
 export function installTechniqueEditHooks(repository: string): string[] {
   for (const phase of ['pre', 'post']) mkdirSync(getHooksFolder(repository, phase), { recursive: true });
   return ['write', 'delete'].flatMap((action) =>
-    Object.entries({ commit: COMMIT_HOOK_SCRIPT, reload: RELOAD_HOOK_SCRIPT }).flatMap(([name, text]) => {
-      const file = path.join(getHooksFolder(repository, 'post'), `post.${action}_technique.${name}.sh`);
+    DEFAULT_HOOKS.flatMap(([name, text]) => {
+      const file = getDefaultHookFile(repository, action, name);
       if (existsSync(file)) return [];
       writeFileSync(file, text, { mode: 0o755 });
       return [file];
@@ -44,11 +46,24 @@ export function installTechniqueEditHooks(repository: string): string[] {
   );
 }
 
+/** Whether the unedited default hooks will commit and load a write. Other hooks may not need a server at all. */
+export function hasDefaultWriteHooks(repository: string): boolean {
+  return DEFAULT_HOOKS.every(([name, text]) => {
+    const file = getDefaultHookFile(repository, 'write', name);
+    return isExecutable(file) && readFileSync(file, 'utf8') === text;
+  });
+}
+
+export function formatReloadCommand(repository: string): string {
+  return `colonnade technique reload --repository ${quoteShellWord(repository)}`;
+}
+
 /** Runs the pre-hooks, the change, then the post-hooks. @throws ColonnadeError `unprocessable` for the first hook that fails */
 export function editTechniqueWithHooks(session: Session, edit: TechniqueEdit, change: () => void): void {
   runHooks(session, 'pre', edit, 'nothing was changed');
   change();
-  runHooks(session, 'post', edit, `${edit.folder} was changed, and later hooks did not run`);
+  const nextStep = `The repository may differ from the loaded techniques. Once the change is committed, run "${formatReloadCommand(edit.repository)}", and add --propose and --reason if a protection holds it`;
+  runHooks(session, 'post', edit, `${edit.folder} was changed, and later hooks did not run. ${nextStep}`);
 }
 
 function runHooks(
@@ -74,7 +89,7 @@ function runHooks(
     )
       continue;
     const file = path.join(folder, name);
-    if (((statSync(file, { throwIfNoEntry: false })?.mode ?? 0) & 0o111) === 0) {
+    if (!isExecutable(file)) {
       out.note(`warning: the hook ${name} is not executable, so it was skipped`);
       continue;
     }
@@ -87,6 +102,14 @@ function runHooks(
       : `ended with ${signal ?? `exit code ${exitCode}`}`;
     throw new ColonnadeError('unprocessable', `the hook ${name} ${failure}; ${failureNote}`);
   }
+}
+
+function isExecutable(file: string): boolean {
+  return ((statSync(file, { throwIfNoEntry: false })?.mode ?? 0) & 0o111) !== 0;
+}
+
+function getDefaultHookFile(repository: string, action: string, name: string): string {
+  return path.join(getHooksFolder(repository, 'post'), `post.${action}_technique.${name}.sh`);
 }
 
 function getHooksFolder(repository: string, phase: string): string {

@@ -1,20 +1,31 @@
 import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { readTechniqueLibrary } from '@colonnade/policies';
+import { readTechniqueLibrary, type TechniqueLibraryEntry } from '@colonnade/policies';
 import { defineCommand } from '../command.ts';
-import { usageError } from '../errors.ts';
+import { usageError, usageErrorWithoutHelp } from '../errors.ts';
 import { REASON_OPTION } from '../reason.ts';
-import { REVIEW_OPTIONS } from '../review.ts';
+import type { Session } from '../session.ts';
 import { ACCEPT_LOSS_OPTION, confirmLoss, describeListChange } from '../terminal/losses.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { getAllFields, showResult } from '../terminal/results.ts';
-import { editTechniqueWithHooks, installTechniqueEditHooks } from './editor-hooks.ts';
+import {
+  editTechniqueWithHooks,
+  formatReloadCommand,
+  hasDefaultWriteHooks,
+  installTechniqueEditHooks,
+} from './editor-hooks.ts';
 import { initRepository, listFolder, readFolder, readWorkTreeTechniques } from './repository.ts';
-import { REPOSITORY_OPTION } from './techniques.ts';
+import { previewLoad, REPOSITORY_OPTION } from './techniques.ts';
 
 const HOOKS_HELP =
   'Hooks are executables in the repository’s ncf/pre-hooks.d and ncf/post-hooks.d, with names like pre.ACTION_technique.NAME. ACTION is create, modify, write (both) or delete. They run in name order, with the repository and the technique’s ID as arguments. COLONNADE_TECHNIQUE_PATH is the technique’s folder in the repository, and COLONNADE_TECHNIQUE_SOURCE is the folder with its new files. A failing pre-hook blocks the change. Hooks whose names end in .disabled or .example are skipped.';
+
+/** A commit can't wait for approval. These options exist so that their refusal can name the steps that work. */
+const REFUSED_REVIEW_OPTIONS = {
+  propose: { help: 'change nothing, and show how to propose the change instead' },
+  emergency: { help: 'change nothing, and show how to make the change in an emergency instead' },
+} as const;
 
 export const TECHNIQUE_EDITOR_COMMANDS = [
   defineCommand({
@@ -38,7 +49,7 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
       technique: { help: 'CATEGORY/ID/VERSION' },
       folder: { help: 'folder with technique.yaml, init.sls and, optionally, resource/' },
     },
-    options: { ...REPOSITORY_OPTION, ...ACCEPT_LOSS_OPTION, ...REVIEW_OPTIONS, ...REASON_OPTION },
+    options: { ...REPOSITORY_OPTION, ...ACCEPT_LOSS_OPTION, ...REFUSED_REVIEW_OPTIONS, ...REASON_OPTION },
     examples: [['technique write system/motd/1.0 ./motd --repository /srv/policies', 'create or replace it']],
     async run(session, { args, options }) {
       if (!/^\w[\w.-]*(?:\/\w[\w.-]*){2,}$/u.test(args.technique))
@@ -46,13 +57,17 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
       const repository = path.resolve(options.repository ?? '.');
       const source = path.resolve(args.folder);
       const folder = `techniques/${args.technique}`;
-      const files = await readValidatedFiles(repository, folder, source);
+      const { entry, files } = await readValidatedFiles(repository, folder, source);
+      if (session.review !== undefined)
+        throw usageErrorWithoutHelp(
+          `nothing was changed, because --${session.review} does not apply to a repository's files. ${describeManualSteps(repository, folder, session.review)}`,
+        );
+      if (hasDefaultWriteHooks(repository)) await assertLoadable(session, repository, entry);
       const target = path.join(repository, folder);
       const action = existsSync(target) ? 'modify' : 'create';
       if (action === 'modify') {
         const effect = describeListChange([folder, 'files'], listFolder(target), listFolder(source));
-        // The files are replaced at once, even if loading them is only proposed.
-        await confirmLoss({ ...session, review: undefined }, effect, options.yes);
+        await confirmLoss(session, effect, options.yes);
       }
       editTechniqueWithHooks(session, { action, repository, folder, source }, () => {
         if (source === target) return;
@@ -70,7 +85,7 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
     summary: 'delete a technique from the repository, and run the hooks',
     details: `The technique stays loaded until you delete its pillar. ${HOOKS_HELP}`,
     args: { technique: { help: 'ID/VERSION' } },
-    options: { ...REPOSITORY_OPTION, ...YES_OPTION, ...REVIEW_OPTIONS, ...REASON_OPTION },
+    options: { ...REPOSITORY_OPTION, ...YES_OPTION, ...REFUSED_REVIEW_OPTIONS, ...REASON_OPTION },
     examples: [['technique delete motd/1.0 --repository /srv/policies', 'one version']],
     async run(session, { args: { technique }, options }) {
       const repository = path.resolve(options.repository ?? '.');
@@ -81,6 +96,10 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
         throw new ColonnadeError('not_found', `${repository} has no technique ${technique}`);
       if (duplicate !== undefined)
         throw usageError(`${folder} and ${duplicate} both match: specify CATEGORY/ID/VERSION`);
+      if (session.review !== undefined)
+        throw usageErrorWithoutHelp(
+          `nothing was changed, because --${session.review} does not apply to a repository's files. Run "colonnade pillar delete technique/${folder.split('/').slice(-2).join('/')} --base --${session.review} --reason TEXT". Once that is applied, run this command without --${session.review}`,
+        );
       await confirm(`delete ${folder}`, options.yes);
       editTechniqueWithHooks(session, { action: 'delete', repository, folder }, () =>
         rmSync(path.join(repository, folder), { recursive: true }),
@@ -89,6 +108,29 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
     },
   }),
 ];
+
+function describeManualSteps(repository: string, folder: string, option: string): string {
+  return `Copy the files to ${path.join(repository, folder)}, commit them, and run "${formatReloadCommand(repository)} --${option} --reason TEXT". Serve that commit to minions only once it is loaded`;
+}
+
+/**
+ * Refuses a technique that would be committed but not loaded, because its policies fail while the two differ.
+ * @throws ColonnadeError `unprocessable` | `conflict`
+ */
+async function assertLoadable(
+  session: Session,
+  repository: string,
+  entry: TechniqueLibraryEntry,
+): Promise<void> {
+  const { problems, protections } = await previewLoad(session.api(), entry);
+  if (problems.length > 0)
+    throw new ColonnadeError('unprocessable', `${problems.join('; ')}; nothing was changed`);
+  if (protections.length > 0)
+    throw new ColonnadeError(
+      'conflict',
+      `nothing was changed, because the protection ${protections.join(' and the protection ')} would hold this technique. ${describeManualSteps(repository, entry.path, 'propose')}`,
+    );
+}
 
 /**
  * Reads the files in `source` and validates them as if they were already in `folder`.
@@ -106,14 +148,14 @@ async function readValidatedFiles(repository: string, folder: string, source: st
     ...[...currentFiles].filter(([file]) => !file.startsWith(`${folder}/`)),
     ...sourceFiles.map(([name, content]) => [`${folder}/${name}`, content] as const),
   ]);
-  const problems = readTechniqueLibrary(after).find((entry) => entry.path === folder)?.faults ?? [
-    `${source} has no technique.yaml`,
-  ];
-  if (problems.length > 0)
+  const entry = readTechniqueLibrary(after).find((candidate) => candidate.path === folder);
+  const problems = entry?.faults ?? [`${source} has no technique.yaml`];
+  if (entry === undefined || problems.length > 0)
     throw new ColonnadeError('unprocessable', `${problems.join('; ')}; nothing was changed`);
-  return sourceFiles.map(([name, content]) => ({
+  const files = sourceFiles.map(([name, content]) => ({
     name,
     content,
     mode: statSync(path.join(source, name)).mode,
   }));
+  return { entry, files };
 }

@@ -115,6 +115,19 @@ export async function fetchLoadedTechniques(api: TypedApiClient): Promise<Techni
   return entries.sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
+/**
+ * Predicts what loading a technique would run into, without writing anything.
+ * @returns the server's objections, and the IDs of the protections that would hold it
+ */
+export async function previewLoad(api: TypedApiClient, entry: TechniqueLibraryEntry) {
+  if (describeChange(entry, await fetchLoadedTechniques(api)) === 'none')
+    return { problems: [], protections: [] };
+  const { problems } = await importTechniques(api, [entry], 'true');
+  // A technique is stored in `base`, which every protection covers.
+  const protections = await api.readAll('GET /protections', {});
+  return { problems: problems.map(({ detail }) => detail), protections: protections.map(({ id }) => id) };
+}
+
 /** Adds the errors from a dry run, because only pillar-api checks JSON Schemas and permissions. */
 async function addApiErrors(api: TypedApiClient, entries: readonly TechniqueLibraryEntry[]): Promise<void> {
   if (entries.length === 0) return;
