@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from ..outline import write_key, write_path
 from .estate import Estate
 from .layers import Layer
+from .live_calls import TOP_FILE
 from .live_pillars import find_live_files
 from .plan import Plan
 from .secret_fields import Pillar
@@ -102,8 +103,9 @@ def find_frozen(estate: Estate, plan: Plan, is_brief: bool) -> dict[str, Iterabl
         if names:
             found.setdefault(f"{text}; if they can change, add keep=", set()).update(_written(names & exported))
         else:
-            subject = label if is_brief else "the values that it provides"
-            found.setdefault(f"{text}, so it will not notice changes to", set()).add(subject)
+            effect = "which files each minion gets" if label == TOP_FILE else "what this file gives"
+            advice = f"{text}; if they change, export again to update"
+            found.setdefault(advice, set()).add(label if is_brief else effect)
     return found
 
 
