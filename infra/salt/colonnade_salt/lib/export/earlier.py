@@ -13,7 +13,7 @@ from .plan import MERGE_TITLE
 from .stops import TITLES
 from .stored import Stored, list_all, read_stored, scope_of
 from .values import keys_of
-from .wording import some_of
+from .wording import describe_refusal, some_of
 
 
 class Earlier:
@@ -161,7 +161,7 @@ class Earlier:
                 call_api(self._options, self._token, method, route, body, headers={"If-Match": "*"}, timeout_s=120)
             except ApiError as error:
                 advice = "The import is done. Fix the cause, then run the same command again"
-                detail = known.scrubbed(str(error.problem.get("detail", "no detail")))
+                detail = known.scrubbed(describe_refusal(error.problem) or "no detail")
                 raise ApiError(f"{error}: {detail}. {advice}") from None
 
     def _retired(self, plan):

@@ -60,7 +60,7 @@ from .stored import scope_of
 from .targets import keep_targets
 from .values import keys_of, matches_any, text_of
 from .withholding import withhold
-from .wording import failed, for_terminal, format_warnings, listed, refusals_of, some_of
+from .wording import describe_refusal, failed, for_terminal, format_warnings, listed, refusals_of, some_of
 
 IMPORT_LIMIT_S = 1800
 COMPARE_LIMIT_MS = 10_000
@@ -439,7 +439,7 @@ def _importer(options, token, replace_secrets, known):
         try:
             return call_api(options, token, "POST", "/import", body, query=query, **how)
         except ApiError as error:
-            detail = known.scrubbed(str(error.problem.get("detail", "")))
+            detail = known.scrubbed(describe_refusal(error.problem))
             advice = detail or "salt-run colonnade.compare shows what Colonnade has now"
             raise ApiError(f"{error}: {advice}", error.status, {"detail": detail}) from None
 

@@ -47,6 +47,18 @@ def refusals_of(records: list[dict], refused: list[dict], own: dict[int, list[st
     return problems
 
 
+def describe_refusal(problem: dict) -> str:
+    """Return pillar-api's explanation. For a held write, replace its advice, which only other clients can follow."""
+    detail = str(problem.get("detail", ""))
+    if problem.get("reason") != "held":
+        return detail
+    return (
+        f"{detail.partition('. Nothing was written')[0]}, and the export cannot create a proposal. Either make the "
+        "change with the colonnade command and --propose, or have an admin propose colonnade protection delete, "
+        "export once that is applied, and then set the protection again"
+    )
+
+
 def failed(summary: str, problems: list[str]) -> dict:
     """Return a report that makes salt-run exit with 1."""
     return {"problems": problems, "summary": summary, "retcode": 1}
