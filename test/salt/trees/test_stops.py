@@ -214,6 +214,49 @@ class Stops(unittest.TestCase):
         self.check_leaving(pillar_source_merging_strategy="overwrite")
         self.check_leaving(pillar_source_merging_strategy="aggregate")
 
+    def test_an_export_never_gives_secrets_back_to_a_host_that_left(self) -> None:
+        files = {
+            "top.sls": "base: {'*': [a], 'G@stage:prod': [db, own]}",
+            "a.sls": "app: {port: 1}",
+            "db.sls": SECRET,
+            "own.sls": "{% set key = {'password': 'Hk81kQp0' ~ opts.id | md5} %}hostkey: {{ key }}\napp: {{ key }}",
+        }
+        master = master_of(files, {"web1": PROD, "web2": PROD, "db1": DEV})
+        self.moved(master)
+
+        def leave(minion: str, names: str) -> None:
+            self.assert_stopped("(db|own).sls has secrets", master.change, minion, DEV)
+            master.accept({minion: DEV})
+            for arguments in ({}, {"apply": False}, {"restructure": True}, {"keep": "hostkey"}):
+                report = master.export(replace_secrets=True, **arguments)
+                self.assert_stopped("(db|own).sls has secrets", master.pillar_of, minion)
+                [problem] = report["problems"]
+                self.assertRegex(problem, rf"^{minion} .*: {names}\. .*delete NAME --minion {minion} --master ")
+
+        def delete(minion: str, *names: str) -> None:
+            for name in names:
+                master.run("pillar", "delete", name, "--minion", minion, "--master", master.id, "--yes")
+
+        leave("web2", "app, hostkey")
+        delete("web2", "app", "hostkey")
+        self.moved(master)
+        self.assertEqual(master.pillar_of("web2"), {"app": {"port": 1}})
+
+        # The last member holds the file's shared secret as its own.
+        for minion in ("web1", "db1"):
+            by_hand = {"tgt_type": "minion", "master": master.id, "minion_id": minion, "name": "luks"}
+            master.call("POST", "/pillars", {**by_hand, "outline": {"!secret": "mine"}})
+        leave("web1", "app, db, hostkey, luks")
+        self.assertRegex(master.export(skip="web1")["problems"][-1], "^web1 .* is not exported")
+        self.assert_stopped("(db|own).sls has secrets", master.pillar_of, "web1")
+        delete("web1", "app", "db", "hostkey")
+        [problem] = master.export()["problems"]
+        command = problem.rpartition("run colonnade ")[2].replace("sls.", f"{master.id}.sls.")
+        master.run(*command.split(), "--yes")
+        self.assertEqual(master.export()["problems"], ["db1, web1: luks is only in Colonnade"])
+        for minion in ("web1", "db1"):
+            self.assertEqual(master.pillar_of(minion), {"app": {"port": 1}, "luks": "mine"})
+
     def test_frozen_secrets_are_refused_if_no_rule_can_watch_their_target(self):
         files = {"db.sls": SECRET, "port.sls": "db: {port: 1}"}
         master = master_of(files, {"web1": {**PROD, "ipv4": ["192.0.2.1"], "rack": "a"}})

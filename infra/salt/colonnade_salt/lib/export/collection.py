@@ -12,6 +12,10 @@ def stop_name(label: str) -> str:
     return f"{STOP}/{label}"
 
 
+def target_stop_name(label: str) -> str:
+    return f"{stop_name(label)}/target"
+
+
 @dataclasses.dataclass(eq=False)
 class Collection:
     id: str

@@ -1,12 +1,13 @@
 """Finds what earlier exports created, and decides what to keep, change or remove."""
 
 import dataclasses
+import fnmatch
 import re
 
 from ..api import ApiError, call_api
 from ..fleet import counted
 from ..outline import read_key
-from .collection import LIFT, stop_name
+from .collection import LIFT, stop_name, target_stop_name
 from .markers import FILE_INFIX, MERGE_OPTIONS, STOPS_SUFFIX
 from .naming import Names
 from .plan import MERGE_TITLE
@@ -14,6 +15,17 @@ from .stops import TITLES
 from .stored import Stored, list_all, read_stored, scope_of
 from .values import keys_of
 from .wording import describe_refusal, some_of
+
+
+@dataclasses.dataclass
+class TargetStop:
+    """A stored stop for the members of a frozen file that leave its target."""
+
+    name: str
+    collection: str
+    members: set[str]
+    # The members for which no collection lifts it.
+    stopped: set[str]
 
 
 class Earlier:
@@ -48,6 +60,7 @@ class Earlier:
         pillars = read_stored(options, token, {*own, *losing}, pillars_of_files)
         stops = [place for place in pillars if place[1].startswith(stop_name("")) and place[0][1] not in losing]
         self._stops = {place: pillars.pop(place) for place in stops}
+        self.target_stops = _find_target_stops(self._stops, minions)
         others = [(scope, name) for scope, name in pillars if scope[0] == "collection" and scope[1] in losing]
         self.pillars = {place: pillars[place] for place in pillars if place not in others}
         options = self.pillars.pop((("collection", merging), MERGE_OPTIONS), Stored()).outline or {}
@@ -196,6 +209,18 @@ class Earlier:
             for name, (kind, scope), stored in found
             if (name in (*of_any_minion, *self._of_files[scope]) if kind == "minion" else scope in plan.collections)
         ]
+
+
+def _find_target_stops(stops: dict[tuple, Stored], minions: list[dict]) -> list[TargetStop]:
+    """A hidden stop fails nothing: it either lifts another, or comes from a partial export."""
+    joined = {one["id"]: {*one["collections"], *one.get("rule_collections", ())} for one in minions}
+    found = []
+    for ((kind, scope), name), stored in stops.items():
+        if kind == "collection" and not stored.is_hidden and fnmatch.fnmatchcase(name, target_stop_name("*")):
+            lifting = {place[1] for (place, other), one in stops.items() if other == name and one.is_hidden}
+            members = {minion for minion, ids in joined.items() if scope in ids}
+            found.append(TargetStop(name, scope, members, {one for one in members if lifting.isdisjoint(joined[one])}))
+    return found
 
 
 def _members_of_losing(minions: list[dict], exported: dict, own: set[str], prefix: str) -> dict[str, list[str]]:

@@ -12,8 +12,11 @@ from typing import Any
 
 from ..outline import write_key
 from . import rules
+from .collection import target_stop_name
+from .earlier import Earlier
 from .estate import Estate
 from .layers import Layer
+from .plan import Plan
 from .secret_fields import Pillar
 from .values import keys_of, leaves
 
@@ -46,6 +49,43 @@ def find_secret_targets(
         if target and rules.grains_in(target):
             targets[layer] = target
     return targets, problems
+
+
+def check_leavers(layers: list[Layer], plan: Plan, earlier: Earlier) -> list[str]:
+    """Return a problem for each minion that would lose the stop of a file's target, but keep the file's secrets."""
+    members = {target_stop_name(layer.label): layer.members for layer in layers}
+    left: dict[str, set[str]] = {}
+    for stop in earlier.target_stops:
+        leaving = (stop.members & plan.own.keys()) - set(members.get(stop.name, ()))
+        # A minion that is not exported keeps its memberships, so it stays stopped as long as the stop is planned.
+        if stop.collection not in plan.collections or stop.name not in plan.collections[stop.collection].stops:
+            leaving |= stop.stopped - plan.own.keys()
+        for minion in leaving:
+            left.setdefault(minion, set()).add(stop.collection)
+    problems = []
+    for minion, collections in sorted(left.items()):
+        flags = " ".join(f"--collection {one}" for one in sorted(collections))
+        remove = f"colonnade minion remove {plan.master} {shlex.quote(minion)} {flags}"
+        delete = f"colonnade pillar delete NAME --minion {shlex.quote(minion)} --master {plan.master}"
+        if minion not in plan.own:
+            problems.append(
+                f"{minion} has left a frozen file with secrets and is not exported, so it would get them back. "
+                f"Export it too, or delete its own pillars from that file with {delete}, then run {remove}"
+            )
+        elif names := _list_leftover_secrets(minion, plan, earlier):
+            problems.append(
+                f"{minion} has left a frozen file with secrets, and would still get these secret pillars of its own, "
+                f"which may come from that file: {', '.join(names)}. Delete each with {delete}. To keep one that you "
+                f"set by hand, delete the others, then run {remove}"
+            )
+    return problems
+
+
+def _list_leftover_secrets(minion: str, plan: Plan, earlier: Earlier) -> list[str]:
+    """Even ``restructure`` must not leave these to ``finish``, because the import has lifted the stop by then."""
+    own = earlier.names.own.get(minion, {})
+    secret = {name for name, one in own.items() if (one.secret or one.is_whole_secret) and not one.is_hidden}
+    return sorted(secret - plan.own[minion].keys())
 
 
 def _list_secret_names(layer: Layer, secret_paths: set[tuple[str, ...]]) -> list[str]:

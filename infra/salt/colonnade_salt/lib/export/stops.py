@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from . import rules
-from .collection import LIFT, Collection, stop_name
+from .collection import LIFT, Collection, stop_name, target_stop_name
 from .combinations import Combinations
 from .crowding import ROOM
 from .estate import Estate
@@ -80,10 +80,10 @@ class Stops:
         # A runner has no inventory, so no rule on grains would ever match it.
         is_runner = rules.one_of("minion_id", [runner_id])
         for layer, target in targets.items():
-            name = f"{stop_name(layer.label)}/target"
+            name = target_stop_name(layer.label)
             grains = _grains(rules.grains_in(target))
             why = f"{layer.name} has secrets, and this minion is outside its target, which tests {grains}"
-            step = "Correct or send its grains, or export again and delete what is then only in Colonnade"
+            step = "Correct or send its grains, or export again, which first names any of its own secrets to delete"
             self.base_of(layer).stops[name] = stop_of(f"{why}. {step}")
             for label, condition in ((layer.label, target), ("orchestrations", is_runner)):
                 rule = rules.rule_to_store(rules.for_master(master, condition), None)

@@ -24,6 +24,7 @@ class Stored:
     pid: str = None
     # The whole outline, or None for a whole secret.
     outline: object = None
+    is_hidden: bool = False
 
 
 def scope_of(record):
@@ -60,9 +61,9 @@ def _paths(value: object, path: tuple) -> Iterator[tuple]:
 
 def stored_of(pillar):
     """Convert a pillar from pillar-api's answer."""
-    stored = Stored(has_outline="outline" in pillar, pid=pillar.get("pid"))
+    stored = Stored(has_outline="outline" in pillar, pid=pillar.get("pid"), is_hidden=bool(pillar.get("hidden")))
     if pillar["is_secret"] and not stored.has_outline:
-        return Stored(is_whole_secret=True, pid=stored.pid)
+        return Stored(is_whole_secret=True, pid=stored.pid, is_hidden=stored.is_hidden)
     stored.outline = outline = pillar["outline"] if stored.has_outline else to_outline(pillar["value"])
     for path, leaf in leaves(outline, (write_key(pillar["name"]),)):
         (stored.secret if is_marker(leaf) and leaf.keys() & _SECRET_TAGS else stored.plain)[path] = leaf
