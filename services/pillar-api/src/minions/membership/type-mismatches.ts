@@ -1,6 +1,7 @@
 // Finds conditions that compare values of different types, which are valid but never match.
 import {
   listComparedValues,
+  matchesGlob,
   RULE_COMPARISONS,
   type RuleCondition,
   type RuleValue,
@@ -76,6 +77,7 @@ export function defeatsExclusion(
   { kind, numberType }: TypeMismatch,
   exclusions: readonly RuleCondition[],
 ): boolean {
+  if (condition.op === 'like') return !exclusions.some((other) => spellsSameBoolean(condition, other));
   if (listComparedValues(condition).length === 0) return true;
   const values = exclusions.filter(({ field }) => field === condition.field).flatMap(listComparedValues);
   if (numberType !== undefined) return hasMistypedNumber(listComparedValues(condition), numberType, values);
@@ -145,6 +147,18 @@ function findMismatch(condition: RuleCondition, samples: readonly Value[]): Type
 function missesBooleans(condition: RuleCondition): boolean {
   if (condition.op === 'like') return /^(?:yes|no|on|off|1|0)$/iu.test(condition.pattern);
   return RULE_COMPARISONS.some((op) => op === condition.op);
+}
+
+/** Whether `other` matches the boolean that the pattern stands for, as `like "true"` and `eq true` do for `like "yes"`. */
+function spellsSameBoolean(
+  { field, pattern }: { field: string; pattern: string },
+  other: RuleCondition,
+): boolean {
+  const meant = toBoolean(pattern);
+  if (other.field !== field || meant === undefined) return false;
+  return other.op === 'like'
+    ? matchesGlob(other.pattern.toLowerCase(), String(meant))
+    : listComparedValues(other).includes(meant);
 }
 
 /** Looks for `4.0` where the field has integers, or `4` where it has decimals, unless `others` has the right form too. */

@@ -46,6 +46,10 @@ const DEAD_EXCLUSIONS: [rule: object, advice: RegExp][] = [
   [{ not: onGrain('cpus', 'glob', { pattern: '2*' }) }, /operator like/u],
   [{ not: onGrain('public', 'glob', { pattern: 'true' }) }, /operator like/u],
   [{ not: onGrain('public', 'like', { pattern: 'yes' }) }, /true or false/u],
+  [
+    { not: { any: ['yes', 'false'].map((pattern) => onGrain('public', 'like', { pattern })) } },
+    /true or false/u,
+  ],
   [{ not: onGrain('public', 'ge', { value: 1 }) }, /true or false/u],
   [onGrain('load', 'ne', { value: 2 }), /with a decimal point/u],
   [{ not: onGrain('site.zoen', 'eq', { value: 'dmz' }) }, /Did you mean properties.grains.site.zone\?/u],
@@ -93,6 +97,10 @@ test('a condition is accepted if it can match, or if it only selects', async (t)
     { not: onGrain('cpus', 'like', { pattern: '2*' }) },
     onGrain('cpus', 'glob', { pattern: '2*' }),
     { not: onGrain('public', 'like', { pattern: 'True' }) },
+    { not: { any: ['yes', 'true'].map((pattern) => onGrain('public', 'like', { pattern })) } },
+    {
+      not: { any: [onGrain('public', 'like', { pattern: '0' }), onGrain('public', 'eq', { value: false })] },
+    },
     { not: onGrain('load', 'ge', { value: 2 }) },
     onGrain('load', 'ne', { value: 2.5 }),
     onGrain('cpus', 'ne', { value: 2.5 }),
