@@ -12,6 +12,7 @@ import { createRequestlessActor } from '../src/estate/pipeline-types.ts';
 import { readClockAndChangedKeys } from '../src/estate/read-snapshot.ts';
 import { type FilesPlanDeps, type FilesPlanOptions, planFiles } from '../src/git/plan.ts';
 import { createEstate } from '../src/pipeline/submit.ts';
+import type { SchemaEngine } from '../src/schemas/schema-engine.ts';
 
 export const actor = createRequestlessActor('ann');
 const { signal } = new AbortController();
@@ -30,13 +31,14 @@ export const toInventory = (id: string, facts: object) => ({
   facts,
 });
 
-export async function openEstate(t: TestContext, records: readonly object[]) {
+export async function openEstate(t: TestContext, records: readonly object[], schemas?: SchemaEngine) {
   const resources = new AsyncDisposableStack();
   t.after(() => resources.disposeAsync());
   const path = `${resources.use(await tempDir('rules')).path}/estate.sqlite`;
   const store = resources.use(await openSqliteStore({ path }));
   const estateDeps = {
     store,
+    schemas,
     references: createReferenceCache(store),
     newCall: () => startCall(60_000),
     listSignInRoles: () => [],
@@ -65,10 +67,16 @@ export async function openEstate(t: TestContext, records: readonly object[]) {
     };
     return estate.submit({ door: 'rule', actor, mutations: [mutation], ...fields });
   };
-  const findPlanProblems = async (record: object) => {
+  const findPlanProblems = async (...rows: readonly object[]) => {
     const seen = (await readClockAndChangedKeys(store)).clock.tick;
-    const head = { kind: 'head', records: 1, seen, max_deletions: 100 };
-    const request = { head, records: [{ line: 2, record }], principal, actor, signal };
+    const head = { kind: 'head', records: rows.length, seen, max_deletions: 100 };
+    const request = {
+      head,
+      records: rows.map((record, i) => ({ line: i + 2, record })),
+      principal,
+      actor,
+      signal,
+    };
     const { report } = await planFiles(deps, request as unknown as FilesPlanOptions);
     return report.problems.map(({ detail }) => detail).join();
   };

@@ -23,7 +23,7 @@ import { listPerMinionRecipes } from '../generated-values/slots.ts';
 import type { KmsClient } from '../kms/kms.ts';
 import { computeImportedMemberships } from '../minions/membership/reconcile.ts';
 import { listMinionFacingPillars } from '../pipeline/records.ts';
-import { checkDirectivesFitNewSchema } from '../policies/check-directives.ts';
+import { findSchemaMisfit } from '../policies/check-directives.ts';
 import type { SchemaEngine } from '../schemas/schema-engine.ts';
 import type { ExchangeGateway } from '../subscriptions/exchange.ts';
 import type { Telemetry } from '../telemetry.ts';
@@ -184,18 +184,19 @@ export async function importEstate(
 
 /** @param definitions the file's changes to techniques, directives and rules, by line */
 async function checkNewSchemas(
-  deps: Parameters<typeof checkDirectivesFitNewSchema>[0],
+  deps: Omit<Parameters<typeof findSchemaMisfit>[0], 'namesDirectives'>,
   definitions: ReadonlyMap<number, PillarRecordChange>,
   dryRun: boolean,
   reporter: ImportReporter,
 ): Promise<void> {
   const changes = [...definitions.values()];
-  for (const [line, change] of definitions)
-    await checkDirectivesFitNewSchema(deps, change, changes).catch((error) => {
-      if (!(error instanceof ColonnadeError) || error.code !== 'unprocessable') throw error;
-      if (!dryRun) throw withLineNumber(line, error);
-      reporter.refuse(line, error);
-    });
+  for (const [line, change] of definitions) {
+    // Importing takes a role for the whole estate.
+    const error = await findSchemaMisfit({ ...deps, namesDirectives: true }, change, changes);
+    if (error === undefined) continue;
+    if (!dryRun) throw withLineNumber(line, error);
+    reporter.refuse(line, error);
+  }
 }
 
 async function usesReviews(store: Estate['store']): Promise<boolean> {

@@ -1,4 +1,4 @@
-import { rootTarget } from '@colonnade/contracts';
+import { type ColonnadeError, rootTarget } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { parsePolicyDefinition } from '@colonnade/policies';
 import { valuesEqualWithKeyOrder } from '@colonnade/value';
@@ -10,30 +10,32 @@ type Deps = {
   store: Pick<EstateStore, 'pickPillars'>;
   schemas: Pick<SchemaEngine, 'findViolations'>;
   caller: string;
+  /** Whether the error's reader may see every directive. */
+  namesDirectives: boolean;
 };
 
 const DIRECTIVE_NAMES = { from: 'directive/', upTo: 'directive/\u{10ffff}', begins: 'directive/' };
 const MAX_LISTED_DIRECTIVES = 5;
 
 /**
- * Refuses a technique's new schema if an enabled directive doesn't fit it, because nothing checks parameters on their
- * way to a minion. It ignores all other changes.
+ * Returns an error if an enabled directive doesn't fit a technique's new schema, because nothing checks parameters on
+ * their way to a minion. It ignores all other changes.
  * @param changes everything that is written together with the technique, which may include its directives
- * @throws ColonnadeError `unprocessable`
  */
-export async function checkDirectivesFitNewSchema(
-  { store, schemas, caller }: Deps,
+export async function findSchemaMisfit(
+  { store, schemas, caller, namesDirectives }: Deps,
   { before, after }: PillarRecordChange,
   changes: readonly PillarRecordChange[],
-): Promise<void> {
+): Promise<ColonnadeError | undefined> {
+  if (after?.pillarenv !== rootTarget.pillarenv || !after.name.startsWith('technique/')) return undefined;
   const technique = parseDefinition(after);
-  if (technique?.kind !== 'technique' || after?.pillarenv !== rootTarget.pillarenv) return;
+  if (technique?.kind !== 'technique') return undefined;
   const schema = technique.parameters;
-  if (schema === undefined) return;
-  const earlier = parseDefinition(before);
+  if (schema === undefined) return undefined;
+  const earlier = before?.pillarenv === after.pillarenv ? parseDefinition(before) : undefined;
   const earlierSchema =
     earlier?.kind === 'technique' && earlier.id === technique.id ? earlier.parameters : undefined;
-  if (valuesEqualWithKeyOrder(earlierSchema ?? null, schema)) return;
+  if (valuesEqualWithKeyOrder(earlierSchema ?? null, schema)) return undefined;
 
   const stored = await store.pickPillars({
     tgtType: ['root', 'collection', 'minion', 'task'],
@@ -58,10 +60,11 @@ export async function checkDirectivesFitNewSchema(
     misfits.push(`${formatPlace(pillar)} (${`${violation.path} ${violation.message}`.trim()})`);
     if (misfits.length === MAX_LISTED_DIRECTIVES) break;
   }
-  if (misfits.length === 0) return;
-  throw createFieldError(
+  if (misfits.length === 0) return undefined;
+  const rejected = namesDirectives ? misfits.join(', ') : 'an enabled directive';
+  return createFieldError(
     'value.parameters',
-    `the new schema rejects ${misfits.join(', ')}. Change the directives first, or give the technique a new version`,
+    `the new schema of ${after.name} rejects ${rejected}. Change the directives first, or give the technique a new version`,
   );
 }
 

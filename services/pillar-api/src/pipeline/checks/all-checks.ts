@@ -1,5 +1,6 @@
 import { protectedCertificateNameCheck } from './certificate-names.ts';
 import type { ChangeCheck } from './check.ts';
+import { directiveFitCheck } from './directive-fit.ts';
 import { referenceCheck, schemaCheck } from './effects.ts';
 import { likelySecretCheck } from './likely-secrets.ts';
 import { lookupLossCheck } from './lookup-loss.ts';
@@ -33,6 +34,7 @@ export const CHANGE_CHECKS: readonly ChangeCheck[] = [
   likelySecretCheck,
   valueOutlivingMinionCheck,
   lookupNameCheck,
+  directiveFitCheck,
   referenceCheck,
   schemaCheck,
   recipeLimitCheck,

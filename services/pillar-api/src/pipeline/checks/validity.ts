@@ -6,7 +6,6 @@ import {
   type PillarRecordChange,
 } from '../../estate/pipeline-types.ts';
 import { checkPolicyDefinition } from '../../policies/check-definition.ts';
-import { checkDirectivesFitNewSchema } from '../../policies/check-directives.ts';
 import { ENTRY_POINT_RULES, isCheckEnforced } from '../entry-points.ts';
 import type { ChangeCheck, ChangeCheckDeps, CheckSubject } from './check.ts';
 import { checkGrainReferences } from './grains.ts';
@@ -35,8 +34,8 @@ export const validityCheck: ChangeCheck = {
 
 /** @throws ColonnadeError `value_invalid` | `unprocessable` */
 async function checkValidity(
-  { store, schemas }: ChangeCheckDeps,
-  { door, actor, principal, findPillar, bulk, records }: CheckSubject,
+  { schemas }: ChangeCheckDeps,
+  { door, actor, principal, findPillar }: CheckSubject,
   change: PillarRecordChange,
 ): Promise<void> {
   const { after } = change;
@@ -47,13 +46,6 @@ async function checkValidity(
   if (!shouldValidateAsPolicy(door, change)) return;
   const caller = principal?.rateKey ?? `user:${actor.name}`;
   await checkPolicyDefinition({ store: { findPillar }, schemas, caller }, after);
-  // A file's records arrive one at a time, and a later one may change the directive.
-  if (bulk === undefined && after.name.startsWith('technique/'))
-    await checkDirectivesFitNewSchema(
-      { store, schemas, caller },
-      change,
-      filterChangesByKind(records, 'pillar'),
-    );
 }
 
 /**
