@@ -7,7 +7,7 @@ const grains = {
   osrelease: '11',
   cpus: 2,
   load: 1.5,
-  sizes: [1, 1.5],
+  sizes: [1.5, 1],
   ipv4: ['10.9.0.1'],
   network: SUBNET,
   site: { zone: 'dmz' },
@@ -68,6 +68,9 @@ test('every route refuses an exclusion that can never match', async (t) => {
   // In a plan, a JavaScript number is a decimal.
   const problems = await findPlanProblems(toCollection(onGrain('cpus', 'ne', { value: 2 })));
   assert.match(problems, /without a decimal point/u);
+  // This is how colonnade.export tests whether a grain is true.
+  const isTrue = { all: [false, 0n, 0, ''].map((value) => onGrain('cpus', 'ne', { value })) };
+  assert.equal(await findPlanProblems(toCollection(isTrue)), '');
   assert.equal((await store.getCollection('safe'))?.rule, undefined);
   // A condition that is already stored is still new under `not`.
   await setRule(IS_11);
