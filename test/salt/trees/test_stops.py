@@ -257,6 +257,23 @@ class Stops(unittest.TestCase):
         for minion in ("web1", "db1"):
             self.assertEqual(master.pillar_of(minion), {"app": {"port": 1}, "luks": "mine"})
 
+    def test_the_advice_for_a_host_that_left_covers_the_secrets_that_it_shares(self) -> None:
+        files = {
+            "top.sls": "base: {'*': [all], 'G@stage:prod': [db]}",
+            "all.sls": FROZEN + "app: {password: Ap81kQp0Lm3nVb7T}",
+            "db.sls": "db: {password: Pr81kQp0Lm3n{{ opts.id == 'web3' }} }",
+        }
+        master = master_of(files, dict.fromkeys(WEB, PROD))
+        self.moved(master)
+        by_hand = {"tgt_type": "minion", "master": master.id, "minion_id": "web2", "name": "luks"}
+        master.call("POST", "/pillars", {**by_hand, "outline": {"!secret": "mine"}})
+        self.assert_stopped("db.sls has secrets", master.change, "web2", DEV)
+        master.accept({"web2": DEV})
+        [problem] = master.export(replace_secrets=True)["problems"]
+        command = problem.rpartition("run colonnade ")[2].replace("--collection ", f"--collection {master.id}.")
+        master.run(*command.split(), "--yes")
+        self.assertEqual(master.pillar_of("web2"), {**master.from_files("web2", DEV), "luks": "mine"})
+
     def test_frozen_secrets_are_refused_if_no_rule_can_watch_their_target(self):
         files = {"db.sls": SECRET, "port.sls": "db: {port: 1}"}
         master = master_of(files, {"web1": {**PROD, "ipv4": ["192.0.2.1"], "rack": "a"}})

@@ -99,6 +99,11 @@ class Earlier:
         """Whether the minion is listed by name in an exported collection."""
         return any(one in self.collections for one in self._named.get(minion, ()))
 
+    def named_with_secrets(self, minion: str) -> set[str]:
+        """The exported collections that list the minion by name and give it a secret."""
+        named, pillars = self.collections.keys() & self._named.get(minion, ()), self.names.pillars
+        return {one for one in named if any(stored.gives_secret for stored in pillars.get(one, {}).values())}
+
     def named(self, plan, minion):
         """Return the minion's explicit memberships. Those added by hand are kept and take precedence."""
         added = [one for one in self._named.get(minion, ()) if self.of_targets or one not in self.collections]

@@ -64,6 +64,8 @@ def check_leavers(layers: list[Layer], plan: Plan, earlier: Earlier) -> list[str
             left.setdefault(minion, set()).add(stop.collection)
     problems = []
     for minion, collections in sorted(left.items()):
+        # Leaving only the file's collection would lift the stop, while a variant or a group still gives its secrets.
+        collections |= earlier.named_with_secrets(minion) - set(plan.named(minion) if minion in plan.own else ())
         flags = " ".join(f"--collection {one}" for one in sorted(collections))
         remove = f"colonnade minion remove {plan.master} {shlex.quote(minion)} {flags}"
         delete = f"colonnade pillar delete NAME --minion {shlex.quote(minion)} --master {plan.master}"
@@ -84,7 +86,7 @@ def check_leavers(layers: list[Layer], plan: Plan, earlier: Earlier) -> list[str
 def _list_leftover_secrets(minion: str, plan: Plan, earlier: Earlier) -> list[str]:
     """Even ``restructure`` must not leave these to ``finish``, because the import has lifted the stop by then."""
     own = earlier.names.own.get(minion, {})
-    secret = {name for name, one in own.items() if (one.secret or one.is_whole_secret) and not one.is_hidden}
+    secret = {name for name, one in own.items() if one.gives_secret}
     return sorted(secret - plan.own[minion].keys())
 
 

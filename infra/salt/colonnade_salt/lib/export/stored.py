@@ -26,6 +26,10 @@ class Stored:
     outline: object = None
     is_hidden: bool = False
 
+    @property
+    def gives_secret(self) -> bool:
+        return bool(self.secret or self.is_whole_secret) and not self.is_hidden
+
 
 def scope_of(record):
     """The scope of a pillar's record: its kind, and the id of its collection or minion."""
