@@ -31,7 +31,7 @@ from colonnade_salt.lib.export.shared_secrets import find_copies, share_secrets
 from colonnade_salt.lib.export.stored import Stored, stored_of
 from colonnade_salt.lib.export.unproved import TemplateFails, Unproved
 from colonnade_salt.lib.export.values import field_id, merge_all, text_of
-from colonnade_salt.lib.export.wording import format_warnings, refusals_of
+from colonnade_salt.lib.export.wording import describe_refusal, format_warnings, refusals_of
 from colonnade_salt.lib.outline import NoOutline, from_outline, to_outline
 
 GRAINS = {
@@ -565,6 +565,13 @@ class Errors(unittest.TestCase):
         refused = [{"line": line, "code": "secret_immutable", "detail": "allow replace_secrets"} for line in (1, 2, 3)]
         wanted = ["pillar c: seal it", "secrets already exist in a, b: to overwrite them, add replace_secrets=True"]
         self.assertEqual(refusals_of(records, refused, {3: ["seal it"]}, str), wanted)
+
+    def test_a_held_export_gets_advice_that_it_can_follow(self) -> None:
+        detail = "this change is held by the protection prod. Nothing was written. Propose it with --propose"
+        advice = describe_refusal({"reason": "held", "detail": detail})
+        self.assertRegex(advice, "^this change is held by the protection prod, and the export cannot create a proposal")
+        self.assertNotIn("Propose it", advice)
+        self.assertEqual(describe_refusal({"reason": "raced", "detail": detail}), detail)
 
     def test_a_crashed_worker_shows_only_the_type_of_its_exception(self):
         render = import_without_salt("render", "fleet", "export.sources", "export.worker")

@@ -310,8 +310,12 @@ class Stops(unittest.TestCase):
         }.items():
             with self.subTest(top):
                 master.write({"top.sls": top})
-                problems = master.export(apply=False).get("problems", [])
+                report = master.export(apply=False)
+                problems = report.get("problems", [])
                 self.assertEqual([one.partition(",")[0] for one in problems], ["db.sls has secrets"] * is_refused)
+                if "config.get" in top:
+                    advice = "the top file calls config.get, [^']*'s answers; .* update: which files each minion gets"
+                    self.assertRegex("\n".join(report["warnings"]), advice)
 
     def test_watching_many_targets_leaves_room_for_the_files(self):
         roles = [f"r{number}" for number in range(22)]
