@@ -263,8 +263,10 @@ class Stops(unittest.TestCase):
             "all.sls": FROZEN + "app: {password: Ap81kQp0Lm3nVb7T}",
             "db.sls": "db: {password: Pr81kQp0Lm3n{{ opts.id == 'web3' }} }",
         }
-        master = master_of(files, dict.fromkeys(WEB, PROD))
+        master = master_of(files, {**dict.fromkeys(WEB, PROD), "db1": DEV})
         self.moved(master)
+        # Hosts that are not exported count only if they are stopped.
+        self.assertNotIn("has left", str(master.export(skip="web*", apply=False).get("problems")))
         by_hand = {"tgt_type": "minion", "master": master.id, "minion_id": "web2", "name": "luks"}
         master.call("POST", "/pillars", {**by_hand, "outline": {"!secret": "mine"}})
         self.assert_stopped("db.sls has secrets", master.change, "web2", DEV)
