@@ -59,9 +59,10 @@ function checkUsage(
   const added = streams.length - existing.length;
   const grown = streams.filter((stream) => getMaxBytes(stream) > (present.get(stream.name)?.max_bytes ?? 0));
   const neededBytes = sum(streams.map(countBytes));
-  // The server reports reservations without their copies, so other applications may have reserved more than this.
-  const foreignBytes = Math.max(0, (usage.reserved_storage ?? 0) - sum(existing.map(getMaxBytes)));
-  const space = neededBytes > sum(existing.map(countBytes)) ? neededBytes + foreignBytes : 0;
+  const ownBytes = sum(existing.map(countBytes));
+  // Before 2.15.4, NATS reports reservations without their copies, so other applications may have more than this.
+  const foreignBytes = Math.max(0, (usage.reserved_storage ?? 0) - ownBytes);
+  const space = neededBytes > ownBytes ? neededBytes + foreignBytes : 0;
   const consumerCounts = newConsumers.map(
     ({ stream }) => consumers.filter((consumer) => consumer.stream === stream).length,
   );
