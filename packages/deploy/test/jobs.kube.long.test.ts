@@ -328,10 +328,9 @@ describe('the jobs in Kubernetes', { skip }, () => {
       const output = writeFiles({ root_key, settings });
       assert.deepEqual(globSync('out/**/notify-job.yaml', { cwd: getPath('') }), []);
       await apply('secrets');
-      assert.doesNotMatch(
-        Object.keys((await call('GET', `${CORE}/secrets/operator`)).data).join(),
-        /files|notify/u,
-      );
+      const keys = Object.keys((await call('GET', `${CORE}/secrets/operator`)).data).join();
+      assert.doesNotMatch(keys, /notify/u);
+      assert.match(keys, /backup\.colonnade\.yaml/u, 'backups run without a key');
       const { exitCode, log } = await (await createJobPod('notify')).run();
       const [command = 'a command'] = /kubectl .*/u.exec(log) ?? [];
       assert.equal(exitCode, 1);
