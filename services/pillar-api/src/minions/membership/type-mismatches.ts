@@ -127,20 +127,20 @@ function findMismatch(condition: RuleCondition, samples: readonly Value[]): Type
   if (kind === 'a boolean' && missesBooleans(condition))
     return describe('something else', 'Use the operator eq with true or false');
   const values = listComparedValues(condition);
+  const numberType = typeof samples[0];
+  if (kind === 'a number' && samples.length === 1 && hasMistypedNumber(values, numberType, values)) {
+    const mismatch =
+      numberType === 'bigint'
+        ? describe('a decimal', 'Write it without a decimal point, as the inventories do')
+        : describe('an integer', 'Write it with a decimal point, as the inventories do');
+    return { ...mismatch, numberType };
+  }
   // A list such as [12, "12"] covers both.
   const candidates = values.filter((value) => classifyValue(value) === kind);
   const mismatched = values
     .filter((value) => classifyValue(value) !== kind && classifyValue(value) !== 'other')
     .find((value) => !candidates.some((candidate) => meansSame(value, candidate)));
-  if (mismatched !== undefined) return describe(classifyValue(mismatched));
-  const numberType = typeof samples[0];
-  if (kind !== 'a number' || samples.length > 1) return undefined;
-  if (!hasMistypedNumber(values, numberType, values)) return undefined;
-  const mismatch =
-    numberType === 'bigint'
-      ? describe('a decimal', 'Write it without a decimal point, as the inventories do')
-      : describe('an integer', 'Write it with a decimal point, as the inventories do');
-  return { ...mismatch, numberType };
+  return mismatched === undefined ? undefined : describe(classifyValue(mismatched));
 }
 
 /** Whether the condition orders booleans, or spells one in a way that `like` doesn't match. */

@@ -52,6 +52,7 @@ const DEAD_EXCLUSIONS: [rule: object, advice: RegExp][] = [
   ],
   [{ not: onGrain('public', 'ge', { value: 1 }) }, /true or false/u],
   [onGrain('load', 'ne', { value: 2 }), /with a decimal point/u],
+  [{ not: onGrain('load', 'in', { values: [2, 'unknown'] }) }, /with a decimal point/u],
   [{ not: onGrain('site.zoen', 'eq', { value: 'dmz' }) }, /Did you mean properties.grains.site.zone\?/u],
   [onGrain('site.area', 'absent', {}), /Check the name/u],
 ];
