@@ -88,6 +88,12 @@ describe('commands for policies', () => {
     assert.equal(await readState('asked'), state);
   });
 
+  test("a write's reason reaches the history through the reload hook", async () => {
+    await sh(`colonnade technique init --repository reasoned
+      colonnade technique write c/reasoned/1 motd --repository reasoned --reason 'For the audit'`);
+    assert.match(await sh('colonnade history technique/reasoned/1 --base --json'), /For the audit/);
+  });
+
   test('a new schema is refused while a directive does not fit it', async () => {
     const write = 'colonnade technique write c/typed/1 typed --repository schemas';
     const requireField = (field: string) =>

@@ -11,6 +11,7 @@ type TechniqueEdit = {
   repository: string;
   folder: string;
   source?: string;
+  reason: string | undefined;
 };
 
 const DISABLED_SUFFIX = /(?:\.(?:ex|example|disabled?|rpmsave|rpmnew)|~)$/u;
@@ -81,6 +82,7 @@ function runHooks(
     COLONNADE_URL: selection.url ?? env.COLONNADE_URL,
     COLONNADE_TECHNIQUE_PATH: edit.folder,
     COLONNADE_TECHNIQUE_SOURCE: edit.source,
+    COLONNADE_TECHNIQUE_REASON: edit.reason,
   };
   for (const name of existsSync(folder) ? readdirSync(folder).sort() : []) {
     if (

@@ -19,7 +19,7 @@ import { initRepository, listFolder, readFolder, readWorkTreeTechniques } from '
 import { previewLoad, REPOSITORY_OPTION } from './techniques.ts';
 
 const HOOKS_HELP =
-  'Hooks are executables in the repository’s ncf/pre-hooks.d and ncf/post-hooks.d, with names like pre.ACTION_technique.NAME. ACTION is create, modify, write (both) or delete. They run in name order, with the repository and the technique’s ID as arguments. COLONNADE_TECHNIQUE_PATH is the technique’s folder in the repository, and COLONNADE_TECHNIQUE_SOURCE is the folder with its new files. A failing pre-hook blocks the change. Hooks whose names end in .disabled or .example are skipped.';
+  'Hooks are executables in the repository’s ncf/pre-hooks.d and ncf/post-hooks.d, with names like pre.ACTION_technique.NAME. ACTION is create, modify, write (both) or delete. They run in name order, with the repository and the technique’s ID as arguments. COLONNADE_TECHNIQUE_PATH is the technique’s folder in the repository, and COLONNADE_TECHNIQUE_SOURCE is the folder with its new files. COLONNADE_TECHNIQUE_REASON passes --reason on to "technique reload". A failing pre-hook blocks the change. Hooks whose names end in .disabled or .example are skipped.';
 
 /** A commit can't wait for approval. These options exist so that their refusal can name the steps that work. */
 const REFUSED_REVIEW_OPTIONS = {
@@ -69,7 +69,7 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
         const effect = describeListChange([folder, 'files'], listFolder(target), listFolder(source));
         await confirmLoss(session, effect, options.yes);
       }
-      editTechniqueWithHooks(session, { action, repository, folder, source }, () => {
+      editTechniqueWithHooks(session, { action, repository, folder, source, reason: options.reason }, () => {
         if (source === target) return;
         rmSync(target, { recursive: true, force: true });
         for (const { name, content, mode } of files) {
@@ -101,7 +101,7 @@ export const TECHNIQUE_EDITOR_COMMANDS = [
           `nothing was changed, because --${session.review} does not apply to a repository's files. Run "colonnade pillar delete technique/${folder.split('/').slice(-2).join('/')} --base --${session.review} --reason TEXT". Once that is applied, run this command without --${session.review}`,
         );
       await confirm(`delete ${folder}`, options.yes);
-      editTechniqueWithHooks(session, { action: 'delete', repository, folder }, () =>
+      editTechniqueWithHooks(session, { action: 'delete', repository, folder, reason: options.reason }, () =>
         rmSync(path.join(repository, folder), { recursive: true }),
       );
       await showResult(session, { action: 'delete', path: folder }, getAllFields);

@@ -62,7 +62,8 @@ export const TECHNIQUE_COMMANDS = [
     examples: [['technique reload --repository /srv/policies', 'after a commit']],
     calls: ['POST /import'],
     async run(session, { options: { repository = '.', 'dry-run': dryRun, yes } }) {
-      const api = session.api();
+      const reason = session.env.COLONNADE_TECHNIQUE_REASON;
+      const api = (reason ? session.withReason(reason) : session).api();
       const files = await readCommittedTechniques(repository);
       for (const file of await listUncommitted(repository))
         session.out.note(`skipped because it is not committed: ${file}`);
