@@ -37,6 +37,7 @@ VPN = {
 # The export can't prove a file that uses ``opts``.
 FROZEN = "size: {{ opts.id | length }}\n"
 SECRET = FROZEN + "db: {password: Pr81kQp0Lm3nVb7T}"
+OWN_SECRET = "db: {password: Hk81kQp0{{ opts.id | md5 }} }"
 
 
 def master_of(files, minions, **config):
@@ -265,8 +266,10 @@ class Stops(unittest.TestCase):
         }
         master = master_of(files, {**dict.fromkeys(WEB, PROD), "db1": DEV})
         self.moved(master)
-        # Hosts that are not exported count only if they are stopped.
-        self.assertNotIn("has left", str(master.export(skip="web*", apply=False).get("problems")))
+        # Hosts that are not exported need their stop, which the export plans only if it sees the file's secrets.
+        problem = master.export(skip="web*", restructure=True, replace_secrets=True)["problems"][0]
+        self.assertRegex(problem, "^web1, web2: not exported, .* stop .*--collection same.db.* --collection sls.db")
+        self.assertNotIn("not exported", str(master.export(skip="web2", apply=False).get("problems")))
         by_hand = {"tgt_type": "minion", "master": master.id, "minion_id": "web2", "name": "luks"}
         master.call("POST", "/pillars", {**by_hand, "outline": {"!secret": "mine"}})
         self.assert_stopped("db.sls has secrets", master.change, "web2", DEV)
@@ -275,6 +278,54 @@ class Stops(unittest.TestCase):
         command = problem.rpartition("run colonnade ")[2].replace("--collection ", f"--collection {master.id}.")
         master.run(*command.split(), "--yes")
         self.assertEqual(master.pillar_of("web2"), {**master.from_files("web2", DEV), "luks": "mine"})
+
+    def master_with_own_secrets(self) -> Master:
+        files = {"top.sls": "base: {'*': [a], 'G@stage:prod': [db]}", "a.sls": "a: 1", "db.sls": OWN_SECRET}
+        master = master_of(files, {"web1": PROD, "web2": PROD, "db1": DEV})
+        self.moved(master)
+        return master
+
+    def test_own_secrets_follow_a_frozen_file_that_is_renamed_and_then_proved(self) -> None:
+        master = self.master_with_own_secrets()
+        self.assertRegex(str(master.export(skip="web*").get("problems")), "web1, web2: not exported")
+        by_hand = {"tgt_type": "minion", "master": master.id, "minion_id": "web1", "name": "luks"}
+        master.call("POST", "/pillars", {**by_hand, "outline": {"!secret": "mine"}})
+        master.write({"top.sls": "base: {'*': [a], 'G@stage:prod': [pg]}", "pg.sls": OWN_SECRET})
+        self.assertEqual(master.export(replace_secrets=True)["problems"], ["web1: luks is only in Colonnade"])
+        self.assert_stopped("pg.sls has secrets", master.change, "web1", DEV)
+
+        master.write({"pg.sls": "db: {password: Pr81kQp0Lm3nVb7T}"})
+        [problem] = master.export(replace_secrets=True)["problems"]
+        self.assertRegex(problem, "^db of web1, db of web2: .*restructure=True")
+        self.assert_stopped("pg.sls has secrets", master.pillar_of, "web1")
+        master.export(replace_secrets=True, restructure=True)
+        self.assert_as_salt(master.change, "web2", PROD)
+        self.assertEqual(master.change("web1", DEV), {"a": 1, "luks": "mine"})
+
+    @soak_test
+    def test_only_an_export_that_leaves_secrets_without_a_stop_is_refused(self) -> None:
+        master = self.master_with_own_secrets()
+        like(master, master.opts["id"], "web1")
+
+        def preview(top: str, files: dict[str, str], **arguments: str) -> str:
+            master.write({"top.sls": "base: {'*': [a], " + top + "}", "db.sls": OWN_SECRET, **files})
+            return "\n".join(master.export(replace_secrets=True, apply=False, **arguments).get("problems", ()))
+
+        # The stop stays, moves with the file, or has no grain left to watch.
+        self.assertEqual(preview("'G@stage:prod': [db]", {"db.sls": SECRET}), "")
+        self.assertEqual(preview("'G@stage:prod': [pg]", {"pg.sls": SECRET}), "")
+        self.assertEqual(preview("'web*': [db]", {}, skip="web2"), "")
+        self.assertRegex(preview("'G@stage:prod': [pg]", {"pg.sls": OWN_SECRET}, skip="web2"), "^web2: not exported")
+        # A file with other secrets or another target is not the same file.
+        self.assertRegex(preview("'G@stage:prod': [pg]", {"pg.sls": SECRET.replace("db:", "pg:")}), "web1 has left")
+        self.assertRegex(preview("'G@os:Debian': [pg]", {"pg.sls": SECRET}), "web1 has left")
+
+        # An obsolete pillar that is plain only gets a warning.
+        db = "db: {password: Pr81kQp0Lm3nVb7T}\nnode: "
+        master.write({"top.sls": "base: {'*': [a], 'G@stage:prod': [db]}", "db.sls": db + "n{{ opts.id[-1] }}"})
+        self.moved(master, restructure=True)
+        self.assertIn(("web1", "node"), master.stored())
+        self.assertEqual(preview("'G@stage:prod': [db]", {"db.sls": db + "x"}), "")
 
     def test_frozen_secrets_are_refused_if_no_rule_can_watch_their_target(self):
         files = {"db.sls": SECRET, "port.sls": "db: {port: 1}"}

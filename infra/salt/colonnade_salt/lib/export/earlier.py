@@ -10,7 +10,7 @@ from ..outline import read_key
 from .collection import LIFT, stop_name, target_stop_name
 from .markers import FILE_INFIX, MERGE_OPTIONS, STOPS_SUFFIX
 from .naming import Names
-from .plan import MERGE_TITLE
+from .plan import MERGE_TITLE, Plan
 from .stops import TITLES
 from .stored import Stored, list_all, read_stored, scope_of
 from .values import keys_of
@@ -26,6 +26,8 @@ class TargetStop:
     members: set[str]
     # The members for which no collection lifts it.
     stopped: set[str]
+    # The collections that lift it.
+    lifting: set[str]
 
 
 class Earlier:
@@ -103,6 +105,12 @@ class Earlier:
         """The exported collections that list the minion by name and give it a secret."""
         named, pillars = self.collections.keys() & self._named.get(minion, ()), self.names.pillars
         return {one for one in named if any(stored.gives_secret for stored in pillars.get(one, {}).values())}
+
+    def list_stale_secrets(self, plan: Plan, minion: str) -> list[str]:
+        """The minion's own secret pillars that would stay and override what the files now give it."""
+        own = {} if self._restructure else self.names.own.get(minion, {})
+        obsolete = (own.keys() & self._of_files[minion].keys()) - plan.own[minion].keys()
+        return [name for name in obsolete if own[name].gives_secret]
 
     def named(self, plan, minion):
         """Return the minion's explicit memberships. Those added by hand are kept and take precedence."""
@@ -224,7 +232,8 @@ def _find_target_stops(stops: dict[tuple, Stored], minions: list[dict]) -> list[
         if kind == "collection" and not stored.is_hidden and fnmatch.fnmatchcase(name, target_stop_name("*")):
             lifting = {place[1] for (place, other), one in stops.items() if other == name and one.is_hidden}
             members = {minion for minion, ids in joined.items() if scope in ids}
-            found.append(TargetStop(name, scope, members, {one for one in members if lifting.isdisjoint(joined[one])}))
+            stopped = {one for one in members if lifting.isdisjoint(joined[one])}
+            found.append(TargetStop(name, scope, members, stopped, lifting))
     return found
 
 

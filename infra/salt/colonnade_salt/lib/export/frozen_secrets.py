@@ -13,12 +13,13 @@ from typing import Any
 from ..outline import write_key
 from . import rules
 from .collection import target_stop_name
-from .earlier import Earlier
+from .earlier import Earlier, TargetStop
 from .estate import Estate
 from .layers import Layer
 from .plan import Plan
 from .secret_fields import Pillar
 from .values import keys_of, leaves
+from .wording import some_of
 
 _TESTS_MORE_THAN_ID = re.compile(r"(?<!\S)[GPIJS]\S?@")
 
@@ -51,14 +52,14 @@ def find_secret_targets(
     return targets, problems
 
 
-def check_leavers(layers: list[Layer], plan: Plan, earlier: Earlier) -> list[str]:
+def check_leavers(layers: list[Layer], targets: dict[Layer, dict[str, Any]], plan: Plan, earlier: Earlier) -> list[str]:
     """Return a problem for each minion that would lose the stop of a file's target, but keep the file's secrets."""
-    members = {target_stop_name(layer.label): layer.members for layer in layers}
     left: dict[str, set[str]] = {}
     for stop in earlier.target_stops:
-        leaving = (stop.members & plan.own.keys()) - set(members.get(stop.name, ()))
+        layer = _find_file(stop, layers, targets, plan, earlier)
+        leaving = (stop.members & plan.own.keys()) - set(layer.members if layer else ())
         # A minion that is not exported keeps its memberships, so it stays stopped as long as the stop is planned.
-        if stop.collection not in plan.collections or stop.name not in plan.collections[stop.collection].stops:
+        if not _is_planned(stop, plan):
             leaving |= stop.stopped - plan.own.keys()
         for minion in leaving:
             left.setdefault(minion, set()).add(stop.collection)
@@ -66,8 +67,7 @@ def check_leavers(layers: list[Layer], plan: Plan, earlier: Earlier) -> list[str
     for minion, collections in sorted(left.items()):
         # Leaving only the file's collection would lift the stop, while a variant or a group still gives its secrets.
         collections |= earlier.named_with_secrets(minion) - set(plan.named(minion) if minion in plan.own else ())
-        flags = " ".join(f"--collection {one}" for one in sorted(collections))
-        remove = f"colonnade minion remove {plan.master} {shlex.quote(minion)} {flags}"
+        remove = f"colonnade minion remove {plan.master} {shlex.quote(minion)} {_write_flags(collections)}"
         delete = f"colonnade pillar delete NAME --minion {shlex.quote(minion)} --master {plan.master}"
         if minion not in plan.own:
             problems.append(
@@ -81,6 +81,66 @@ def check_leavers(layers: list[Layer], plan: Plan, earlier: Earlier) -> list[str
                 f"set by hand, delete the others, then run {remove}"
             )
     return problems
+
+
+def check_retired_stops(
+    layers: list[Layer], targets: dict[Layer, dict[str, Any]], plan: Plan, earlier: Earlier, runner_id: str
+) -> list[str]:
+    """Report the members that are still in a file's target, but would keep its secrets if they left it later."""
+    stale: set[str] = set()
+    skipped: dict[str, set[str]] = {}
+    for stop in (one for one in earlier.target_stops if not _is_planned(one, plan)):
+        layer = _find_file(stop, layers, targets, plan, earlier)
+        if layer and layer not in targets:
+            for minion in stop.members & layer.members.keys():
+                stale.update(f"{name} of {minion}" for name in earlier.list_stale_secrets(plan, minion))
+        # No host can leave a target that tests only its id, and the stop never applies to the master's own ID.
+        if not (layer and layer.target and not rules.grains_in(layer.target)):
+            for minion in stop.members - stop.stopped - plan.own.keys() - {runner_id}:
+                skipped.setdefault(minion, earlier.named_with_secrets(minion)).add(stop.collection)
+    by_flags: dict[str, list[str]] = {}
+    for minion, collections in skipped.items():
+        by_flags.setdefault(_write_flags(collections), []).append(minion)
+    problems = [
+        f"{some_of(minions)}: not exported, and would keep the secrets of a frozen file without the stop for leaving "
+        "its target. Export each too, or delete its own pillars from that file with colonnade pillar delete NAME "
+        f"--minion MINION --master {plan.master}, then run colonnade minion remove {plan.master} MINION {flags}"
+        for flags, minions in sorted(by_flags.items())
+    ]
+    if stale:
+        problems.append(
+            f"{some_of(stale)}: these secret pillars would override the files, and stay with a host that leaves its "
+            "target, because this export ends the stop of a frozen file: delete them with restructure=True, but "
+            "first move any that you set by hand to a collection of your own"
+        )
+    return problems
+
+
+def _is_planned(stop: TargetStop, plan: Plan) -> bool:
+    return stop.collection in plan.collections and stop.name in plan.collections[stop.collection].stops
+
+
+def _find_file(
+    stop: TargetStop, layers: list[Layer], targets: dict[Layer, dict[str, Any]], plan: Plan, earlier: Earlier
+) -> Layer | None:
+    """Return the file of a stop. If it is gone, a file with a new stop, the same target and its secrets replaces it."""
+    if same := next((one for one in layers if target_stop_name(one.label) == stop.name), None):
+        return same
+    names, known = earlier.names, {one.name for one in earlier.target_stops}
+    given_up = {one for minion in stop.members for one in earlier.named_with_secrets(minion)} - plan.collections.keys()
+    scopes = [*(names.pillars[one] for one in given_up), *(names.own.get(minion, {}) for minion in stop.members)]
+    secrets = {name for pillars in scopes for name, stored in pillars.items() if stored.gives_secret}
+    stored_rules = [rule for one in stop.lifting if (rule := names.rules.get(one))]
+    for layer, target in targets.items():
+        rule = rules.for_master(plan.master, target)
+        has_same_target = any(rules.rule_to_store(rule, stored) == stored for stored in stored_rules)
+        if has_same_target and target_stop_name(layer.label) not in known and not secrets.isdisjoint(layer.texts):
+            return layer
+    return None
+
+
+def _write_flags(collections: set[str]) -> str:
+    return " ".join(f"--collection {one}" for one in sorted(collections))
 
 
 def _list_leftover_secrets(minion: str, plan: Plan, earlier: Earlier) -> list[str]:

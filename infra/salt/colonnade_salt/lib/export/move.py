@@ -27,7 +27,7 @@ from .doubts import doubt_includes, doubt_merges
 from .earlier import Earlier
 from .estate import Estate
 from .facts import grains_used
-from .frozen_secrets import check_leavers, find_secret_targets
+from .frozen_secrets import check_leavers, check_retired_stops, find_secret_targets
 from .layers import add_proof, doubt_long_stops, find_layers, follow_top, task_of
 from .live_pillars import check_live_top, describe_kept, find_live_pillars, mark_live_files
 from .lookups import check_lookups
@@ -144,7 +144,7 @@ def export_estate(opts, token_file, **arguments):
     secrecy = _secrecy_of(estate, choices, layers, earlier.sealed, remembered)
     plan, pillars, doubts = _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices)
     stops = Stops(plan, estate, earlier.names, choices.partial)
-    unwatched = []
+    targets, unwatched = {}, []
     if earlier.names.has_stops:
         require_own_secrets(stops, layers, plan, pillars.values(), earlier.names)
         stops.add(layers, top_proof, choices.keep)
@@ -210,7 +210,8 @@ def export_estate(opts, token_file, **arguments):
     if missing := sorted(grains - set(sent_grains(options))):
         problems.append(f"rules need more grains: add {', '.join(missing)} to the option inventory_grains")
     problems.extend(earlier.problems(plan))
-    problems.extend(check_leavers(layers, plan, earlier))
+    problems.extend(check_leavers(layers, targets, plan, earlier))
+    problems.extend(check_retired_stops(layers, targets, plan, earlier, opts["id"]))
     problems.extend(unwatched if is_stopping else ())
     # A misspelled glob would leave secrets readable.
     problems += [f"secrets= matches no field: {glob}" for glob in secrecy.unused() if ":" in glob]
