@@ -103,7 +103,8 @@ def check_retired_stops(
         by_flags.setdefault(_write_flags(collections), []).append(minion)
     problems = [
         f"{some_of(minions)}: not exported, and would keep the secrets of a frozen file without the stop for leaving "
-        "its target. Export each too, or delete its own pillars from that file with colonnade pillar delete NAME "
+        f"its target. Delete a retired host with colonnade minion delete {plan.master} MINION. Include any other in "
+        "the export, or delete the pillars that it got from that file with colonnade pillar delete NAME "
         f"--minion MINION --master {plan.master}, then run colonnade minion remove {plan.master} MINION {flags}"
         for flags, minions in sorted(by_flags.items())
     ]
