@@ -7,7 +7,7 @@ import type { Session } from './session.ts';
 import { isTeamMember } from './team-member.ts';
 import { escapeLine } from './terminal/escape.ts';
 
-export const REVIEW_OPTIONS = {
+const REVIEW_OPTIONS = {
   propose: { help: 'propose the change for approval instead of writing it' },
   emergency: { help: 'write without approvals or checks; this raises an alert' },
 } as const;
