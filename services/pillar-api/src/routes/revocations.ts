@@ -1,4 +1,9 @@
-import { type CallContext, ColonnadeError, missingRecordErrorOptions } from '@colonnade/contracts';
+import {
+  type CallContext,
+  ColonnadeError,
+  missingRecordErrorOptions,
+  withNewDeadline,
+} from '@colonnade/contracts';
 import type { ApiTokenRecord } from '@colonnade/estate-store';
 import { isKnownToKms, toUserName } from '@colonnade/identity';
 import { withdrawProposals } from '../approvals/withdraw.ts';
@@ -90,8 +95,10 @@ export function revocationRoutes({
         ],
       );
       recordTokenDeletions([...ownTokens, ...signIns.filter(isLive)]);
-      await deleteEndedTokens({ estate, kms }, principal, ownTokens, call);
-      await removeSignInsFromKms(kms, principal, signIns, call);
+      // Many proposals can use up the request's time.
+      const renewedCall = withNewDeadline(config.requestBudgetMs, call);
+      await deleteEndedTokens({ estate, kms }, principal, ownTokens, renewedCall);
+      await removeSignInsFromKms(kms, principal, signIns, renewedCall);
       const view = toRevocationView(record);
       const location = `/revocations/${record.id}`;
       if (person === undefined) return { body: view, location };
@@ -102,7 +109,7 @@ export function revocationRoutes({
         api_tokens: person.apiTokens
           .filter((token) => isLive(token) && !ownIds.has(token.id))
           .map(toTokenView),
-        left_behind: await findLeftBehind({ store: estate.store, bus, call }, names),
+        left_behind: await findLeftBehind({ store: estate.store, bus, call: renewedCall }, names),
       };
       const warnings =
         isKnown || ownTokens.length > 0

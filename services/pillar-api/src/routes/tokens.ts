@@ -44,7 +44,7 @@ import { toTokenView } from './views.ts';
  * Routes for API tokens. The store keeps only their hashes, and crypto-kms keeps the grant keys of tokens that may
  * reveal secrets or administer.
  */
-export function tokenRoutes({ estate, kms, signInSettings }: RouteDeps): readonly Route[] {
+export function tokenRoutes({ estate, kms, signInSettings, config }: RouteDeps): readonly Route[] {
   return [
     implement('POST /tokens', async ({ principal, body, call }) => {
       const lifetimeS = body.expires_in_s ?? getMaxTokenLifetimeS(signInSettings);
@@ -97,7 +97,8 @@ export function tokenRoutes({ estate, kms, signInSettings }: RouteDeps): readonl
       if (isSignIn(token)) {
         const expireMutation = { kind: 'token.put', expect: undefined, record: expireToken(token) } as const;
         await withdrawProposals(estate, buildWithdrawal(principal, token), [expireMutation]);
-        await removeSignInsFromKms(kms, principal, [token], call);
+        // Many proposals can use up the request's time.
+        await removeSignInsFromKms(kms, principal, [token], withNewDeadline(config.requestBudgetMs, call));
       } else await deleteToken({ estate, kms, signInSettings }, principal, token, call);
       return {};
     }),
