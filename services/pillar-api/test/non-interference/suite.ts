@@ -2,6 +2,7 @@
 // gain it another team's. Two estates differ in what the web team can't read, and get the same requests.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { OPERATIONS, type Operation } from '@colonnade/contracts';
 import { isSoakTest } from '@colonnade/test-support/generated-cases';
 import { IF_MATCH_ANY, sendOk } from '@colonnade/test-support/pillar-api/review-requests';
@@ -55,13 +56,22 @@ export function defineNonInterferenceTests(prepareEnv?: () => Promise<Record<str
   });
   after(() => resources.disposeAsync());
 
-  async function assertSameAnswers(steps: readonly (readonly [Member, GeneratedRequest])[]): Promise<void> {
-    const violations: string[] = [];
-    for (const [member, request] of steps) {
+  /** Events reach an inbox in the background, so its counts get a few seconds to agree. */
+  async function observeBoth(member: Member, request: GeneratedRequest) {
+    const deadlineMs = request.operation.name === 'GET /services/:id/subscription' ? Date.now() + 5000 : 0;
+    for (;;) {
       const [seen, twin] = await Promise.all([
         observe(first, first.members[member], request),
         observe(second, second.members[member], request),
       ]);
+      if (seen.text === twin.text || Date.now() >= deadlineMs) return [seen, twin] as const;
+      await sleep(100);
+    }
+  }
+  async function assertSameAnswers(steps: readonly (readonly [Member, GeneratedRequest])[]): Promise<void> {
+    const violations: string[] = [];
+    for (const [member, request] of steps) {
+      const [seen, twin] = await observeBoth(member, request);
       const report = (problem: string) =>
         violations.push(`${member}: ${describeRequest(request)} ${problem}`);
       // A plan reports its refusals with status 200.
