@@ -116,6 +116,18 @@ export function defineServiceMemberTests(prepareEnv?: () => Promise<Record<strin
     await sendOk(admin, `DELETE /pillars/${pid}`, undefined, IF_MATCH_ANY);
   });
 
+  test('a service makes no lookups, so none of them fails', async () => {
+    const name = 'colonnade_secret/staged';
+    const { pid } = await create(inCollection('web'), `${name};env=stage`, 'v');
+    const readFailing = async (query: string) => {
+      const { lookups } = await sendOk(admin, `GET /explain?lookups=all&${query}`);
+      return (lookups as { failing: JsonRow[] }).failing.map((lookup) => lookup.name);
+    };
+    assert.deepEqual(await readFailing('master=m1&minion_id=web-1'), [name]);
+    assert.deepEqual(await readFailing('master=_services&minion_id=shop'), []);
+    await sendOk(admin, `DELETE /pillars/${pid}?force=true`, undefined, IF_MATCH_ANY);
+  });
+
   test('an editor cannot add a scope directly, by import, by a proposal or by a move', async () => {
     assertRefused(await give(editor, 'shop', ['web-shop', 'db']), 403, /service:write/u);
     const dbEditor = await teams.createMember('db', ['editor']);

@@ -2,6 +2,7 @@
 import {
   type ExplainResponse,
   getLookupName,
+  isServiceMember,
   joinOutline,
   parseLookupPillarName,
   SECRET_MASK,
@@ -112,7 +113,8 @@ export function describeLookupValues(
     const lookups = values.length > 0 && { lookups: { env, failing: [] } };
     return { ...explanation, keys, withheld: { ...withheld, names: withheldNames }, ...lookups };
   }
-  const failing = [...failures]
+  // A service makes no lookups.
+  const failing = [...(isServiceMember(explanation) ? [] : failures)]
     .filter(([name]) => valuesByName.has(name))
     .map(([name, reason]) => ({ name, reason }));
   if (values.length === 0) return explanation;
