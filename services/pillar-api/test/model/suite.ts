@@ -50,15 +50,15 @@ export function defineModelTest(
   soakSteps: number,
   prepareEnv = async (): Promise<Record<string, string>> => ({}),
 ): void {
-  test('random changes by admins, scoped roles and teams keep every invariant', async (t) => {
-    const total = Number(CHOSEN_STEPS ?? getCaseCount(soakSteps, STEPS_PER_RUN));
-    const statistics = createStatistics();
-    for (let index = 0; index * STEPS_PER_RUN < total; index += 1) {
+  const total = Number(CHOSEN_STEPS ?? getCaseCount(soakSteps, STEPS_PER_RUN));
+  const statistics = createStatistics();
+  // Each estate is a test of its own, because together they can take longer than one test may.
+  for (let index = 0; index * STEPS_PER_RUN < total; index += 1)
+    test(`random changes by admins, scoped roles and teams keep every invariant, in estate ${index + 1}`, async () => {
       const length = Math.min(STEPS_PER_RUN, total - index * STEPS_PER_RUN);
       const start = (run: Run) => createStepGenerator(run, seed + index);
       const violation = await play(await prepareEnv(), { length, start }, statistics);
-      if (violation === undefined) continue;
-      for (const line of statistics.summarize()) t.diagnostic(line);
+      if (violation === undefined) return;
       const replay = async (steps: PlayedStep[]) => {
         const script = {
           length: steps.length,
@@ -69,10 +69,13 @@ export function defineModelTest(
       };
       const smallest = await shrink(violation, replay, SHRINK_MS);
       assert.fail(describeFailure(smallest, seed + index, violation.steps.at(-1)?.n ?? 0));
-    }
+    });
+
+  test('the changes have put every invariant to use', (t) => {
     for (const line of statistics.summarize()) t.diagnostic(line);
-    if (CHOSEN_STEPS !== undefined) return;
     const { steps, accepted } = statistics.total;
+    assert.ok(steps > 0, 'no step was played');
+    if (CHOSEN_STEPS !== undefined) return;
     assert.ok(accepted > 0.6 * steps, 'too many steps were refused to prove much');
     for (const what of REQUIRED_COMPARISONS)
       assert.ok(statistics.checks.has(what), `no step has led to ${what}`);
