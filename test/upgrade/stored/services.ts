@@ -31,8 +31,9 @@ export const HOOK_HISTORY: StoredFormat = {
     );
     await release.send('POST /generations', { all: true });
     const findRun = async () =>
-      (await release.send('GET /hooks/runs')).items.find((run: object) =>
-        JSON.stringify(run).includes('10-note'),
+      (await release.send('GET /hooks/runs')).items.find(
+        (run: { ended_at: string | null }) =>
+          run.ended_at !== null && JSON.stringify(run).includes('10-note'),
       );
     const run = await waitFor('the hook', findRun, LONG_WAIT);
     const findGeneration = async () =>
