@@ -96,9 +96,9 @@ export function revocationRoutes({
       );
       recordTokenDeletions([...ownTokens, ...signIns.filter(isLive)]);
       // Many proposals can use up the request's time.
-      const renewedCall = withNewDeadline(config.requestBudgetMs, call);
-      await deleteEndedTokens({ estate, kms }, principal, ownTokens, renewedCall);
-      await removeSignInsFromKms(kms, principal, signIns, renewedCall);
+      const newCall = () => withNewDeadline(config.requestBudgetMs, call);
+      await deleteEndedTokens({ estate, kms }, principal, ownTokens, newCall());
+      await removeSignInsFromKms(kms, principal, signIns, newCall());
       const view = toRevocationView(record);
       const location = `/revocations/${record.id}`;
       if (person === undefined) return { body: view, location };
@@ -109,7 +109,7 @@ export function revocationRoutes({
         api_tokens: person.apiTokens
           .filter((token) => isLive(token) && !ownIds.has(token.id))
           .map(toTokenView),
-        left_behind: await findLeftBehind({ store: estate.store, bus, call: renewedCall }, names),
+        left_behind: await findLeftBehind({ store: estate.store, bus, call: newCall() }, names),
       };
       const warnings =
         isKnown || ownTokens.length > 0
