@@ -64,7 +64,9 @@ export function defineNonInterferenceTests(prepareEnv?: () => Promise<Record<str
         observe(first, first.members[member], request),
         observe(second, second.members[member], request),
       ]);
-      if (seen.text === twin.text || Date.now() >= deadlineMs) return [seen, twin] as const;
+      const maskCounts = (text: string) => text.replaceAll(/(?<="waiting\w*":)\d+/gu, 'N');
+      const differsInCounts = seen.text !== twin.text && maskCounts(seen.text) === maskCounts(twin.text);
+      if (!differsInCounts || Date.now() >= deadlineMs) return [seen, twin] as const;
       await sleep(100);
     }
   }
