@@ -1,6 +1,6 @@
 // Sign-ins are short-lived API tokens. Each is registered with crypto-kms before it is stored.
 import { randomBytes } from 'node:crypto';
-import { type CallContext, ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, LIMITS, withNewDeadline } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 import {
   getKmsRightsForRoles,
@@ -27,6 +27,7 @@ import type { KmsClient } from '../kms/kms.ts';
 import { endWiderSignIns } from './demotion.ts';
 
 export type SignInDeps = { estate: Estate; kms: KmsClient };
+type EndSignInDeps = SignInDeps & { config: { requestBudgetMs: number } };
 type NewSignIn = { token: string; record: TokenDraft };
 
 /** The maximum number of expired token records that one write removes. */
@@ -123,7 +124,7 @@ async function saveSignIn(estate: Estate, newSignIn: NewSignIn): Promise<NewSign
  * @throws ColonnadeError if the store or crypto-kms fails
  */
 export async function endSignIns(
-  { estate, kms }: SignInDeps,
+  deps: EndSignInDeps,
   principal: Principal,
   signIns: readonly ApiTokenRecord[],
   call: CallContext,
@@ -132,16 +133,17 @@ export async function endSignIns(
   const mutations = signIns.map(
     (token) => ({ kind: 'token.put', expect: undefined, record: expireToken(token) }) as const,
   );
-  await estate.write({ by: principal.sub, mutations, events: [] });
-  await removeSignInsFromKms(kms, principal, signIns, call);
+  await deps.estate.write({ by: principal.sub, mutations, events: [] });
+  await removeSignInsFromKms(deps, principal, signIns, call);
 }
 
 /**
- * Removes sign-ins from crypto-kms once they have ended in the store.
+ * Removes sign-ins from crypto-kms once they have ended in the store. That write can use up the request's time, so
+ * this step has its own.
  * @throws ColonnadeError if crypto-kms fails
  */
 export async function removeSignInsFromKms(
-  kms: KmsClient,
+  { kms, config }: Omit<EndSignInDeps, 'estate'>,
   principal: Principal,
   signIns: readonly ApiTokenRecord[],
   requestCall: CallContext,
@@ -149,7 +151,7 @@ export async function removeSignInsFromKms(
   // A bearer token from OIDC_ISSUER cannot sign grants.
   if (principal.tokenId === undefined) return;
   // A sign-in can begin with any keyring, so it can also end with any.
-  const call = { ...requestCall, expectedKeyring: '' };
+  const call = { ...withNewDeadline(config.requestBudgetMs, requestCall), expectedKeyring: '' };
   const others = signIns.filter(({ id }) => id !== principal.signIn?.id);
   await Promise.all(others.map(({ id }) => kms.deleteReader(principal, id, call)));
   // The caller's own sign-in comes last, because it signs the grants.

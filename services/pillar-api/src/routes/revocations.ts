@@ -98,7 +98,7 @@ export function revocationRoutes({
       // Many proposals can use up the request's time.
       const newCall = () => withNewDeadline(config.requestBudgetMs, call);
       await deleteEndedTokens({ estate, kms }, principal, ownTokens, newCall());
-      await removeSignInsFromKms(kms, principal, signIns, newCall());
+      await removeSignInsFromKms({ kms, config }, principal, signIns, call);
       const view = toRevocationView(record);
       const location = `/revocations/${record.id}`;
       if (person === undefined) return { body: view, location };

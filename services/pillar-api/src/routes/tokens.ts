@@ -97,8 +97,7 @@ export function tokenRoutes({ estate, kms, signInSettings, config }: RouteDeps):
       if (isSignIn(token)) {
         const expireMutation = { kind: 'token.put', expect: undefined, record: expireToken(token) } as const;
         await withdrawProposals(estate, buildWithdrawal(principal, token), [expireMutation]);
-        // Many proposals can use up the request's time.
-        await removeSignInsFromKms(kms, principal, [token], withNewDeadline(config.requestBudgetMs, call));
+        await removeSignInsFromKms({ kms, config }, principal, [token], call);
       } else await deleteToken({ estate, kms, signInSettings }, principal, token, call);
       return {};
     }),
