@@ -116,16 +116,28 @@ export function defineServiceMemberTests(prepareEnv?: () => Promise<Record<strin
     await sendOk(admin, `DELETE /pillars/${pid}`, undefined, IF_MATCH_ANY);
   });
 
-  test('a service makes no lookups, so none of them fails', async () => {
-    const name = 'colonnade_secret/staged';
-    const { pid } = await create(inCollection('web'), `${name};env=stage`, 'v');
-    const readFailing = async (query: string) => {
-      const { lookups } = await sendOk(admin, `GET /explain?lookups=all&${query}`);
-      return (lookups as { failing: JsonRow[] }).failing.map((lookup) => lookup.name);
-    };
-    assert.deepEqual(await readFailing('master=m1&minion_id=web-1'), [name]);
-    assert.deepEqual(await readFailing('master=_services&minion_id=shop'), []);
-    await sendOk(admin, `DELETE /pillars/${pid}?force=true`, undefined, IF_MATCH_ANY);
+  test('a service makes no lookups, so its explanation has none', async () => {
+    const [staged, shared] = ['colonnade_secret/staged', 'colonnade_secret/shared'];
+    const secrets = [
+      await create(inCollection('web'), `${staged};env=stage`, 'v'),
+      await create(inCollection('web'), shared, 'v'),
+    ];
+    const outline = { password: { '!secret-ref': shared } };
+    const user = await sendOk(admin, 'POST /pillars', { ...inCollection('web'), name: 'app', outline });
+    const { lookups } = await sendOk(admin, 'GET /explain?lookups=all&master=m1&minion_id=web-1');
+    assert.deepEqual(
+      (lookups as { failing: JsonRow[] }).failing.map(({ name }) => name),
+      [staged],
+    );
+    for (const query of ['', '&lookups=all', '&lookup=shared']) {
+      assert.equal((await explain('shop', query)).lookups, undefined);
+      assert.deepEqual(Object.keys(await readValues('shop', query)), ['app', 'nginx']);
+    }
+    const text = await runCli('explain --service shop');
+    assert.match(text, /app:password.*colonnade_secret\/shared/su);
+    assert.doesNotMatch(text, /look/u);
+    for (const { pid } of [user, ...secrets])
+      await sendOk(admin, `DELETE /pillars/${pid}?force=true`, undefined, IF_MATCH_ANY);
   });
 
   test('an editor cannot add a scope directly, by import, by a proposal or by a move', async () => {

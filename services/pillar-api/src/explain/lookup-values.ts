@@ -2,7 +2,6 @@
 import {
   type ExplainResponse,
   getLookupName,
-  isServiceMember,
   joinOutline,
   parseLookupPillarName,
   SECRET_MASK,
@@ -113,8 +112,7 @@ export function describeLookupValues(
     const lookups = values.length > 0 && { lookups: { env, failing: [] } };
     return { ...explanation, keys, withheld: { ...withheld, names: withheldNames }, ...lookups };
   }
-  // A service makes no lookups.
-  const failing = [...(isServiceMember(explanation) ? [] : failures)]
+  const failing = [...failures]
     .filter(([name]) => valuesByName.has(name))
     .map(([name, reason]) => ({ name, reason }));
   if (values.length === 0) return explanation;

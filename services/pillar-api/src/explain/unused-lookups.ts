@@ -31,6 +31,16 @@ export async function omitUnusedLookups(
   return { ...explanation, keys, lookups: { ...lookups, failing, omitted, are_unused: isKnown } };
 }
 
+/** Leaves out all lookup secrets, for a service, which makes no lookups. */
+export function omitAllLookups({ lookups: _, withheld, ...rest }: ExplainResponse): ExplainResponse {
+  const names = withheld?.names.filter((name) => getLookupName(name) === undefined) ?? [];
+  return {
+    ...rest,
+    keys: rest.keys.filter((key) => !isLookupKey(key)),
+    ...(withheld && { withheld: { ...withheld, names } }),
+  };
+}
+
 /** Returns names that `omitUnusedLookups` is certain to leave out, judging by layers that are not resolved yet. */
 export async function predictOmittedLookups(
   store: Pick<EstateStore, 'getSecretUses'>,

@@ -15,7 +15,7 @@ import {
 } from '../explain/preview-changes.ts';
 import { buildCollectionMoveMutations, computeMembershipsAfterMove } from '../explain/preview-move.ts';
 import { createExplainGuard, redactGeneration } from '../explain/team-guard.ts';
-import { listUsedLookups, omitUnusedLookups } from '../explain/unused-lookups.ts';
+import { listUsedLookups, omitAllLookups, omitUnusedLookups } from '../explain/unused-lookups.ts';
 import { implement, type Route } from '../http/route.ts';
 import { previewMemberships } from '../minions/membership/preview.ts';
 import { requireLookupReferences } from '../pipeline/checks/lookup-access.ts';
@@ -33,7 +33,8 @@ const EMPTY_MEMBERSHIPS: PastMemberships = { collections: [], tree: [] };
 export function explainRoutes({ estate, bus, kms }: RouteDeps): readonly Route[] {
   const respond = async (query: ExplainQuery, explanation: ExplainResponse) => {
     const wanted = listWantedLookups(query);
-    const shown = wanted ? await omitUnusedLookups(estate.store, explanation, wanted) : explanation;
+    const given = isServiceMember(query) ? omitAllLookups(explanation) : explanation;
+    const shown = wanted ? await omitUnusedLookups(estate.store, given, wanted) : given;
     const body = withPolicyOrder(shown, toExplainRequest(query));
     return {
       body:

@@ -128,14 +128,15 @@ function listOtherQuestions({ estate }: Run, key: string): Question[] {
 
 function checkExplanation(
   run: Run,
-  { keys, withheld, lookups }: ExplainResponse,
+  { master, minion_id, keys, withheld, lookups }: ExplainResponse,
   { merge, view, env }: Question,
   context: string,
 ): void {
   const getMerge = (name: string) => (isLookupName(name) ? view.mergeFor(env) : merge);
+  const isShown = (name: string) => !(isLookupName(name) && isService(`${master}/${minion_id}`));
   const layers = new Map(
     [merge, view.mergeFor(env)].flatMap((from) =>
-      [...from.layers].filter(([name]) => getMerge(name) === from),
+      [...from.layers].filter(([name]) => getMerge(name) === from && isShown(name)),
     ),
   );
   const failing = new Set(
