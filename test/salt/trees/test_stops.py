@@ -231,7 +231,7 @@ class Stops(unittest.TestCase):
             for arguments in ({}, {"apply": False}, {"restructure": True}, {"keep": "hostkey"}):
                 report = master.export(replace_secrets=True, **arguments)
                 self.assert_stopped("(db|own).sls has secrets", master.pillar_of, minion)
-                [problem] = report["problems"]
+                [problem] = [one for one in report["problems"] if not one.startswith("hostkey: these stay in Salt")]
                 self.assertRegex(problem, rf"^{minion} .*: {names}\. .*delete NAME --minion {minion} --master ")
 
         def delete(minion: str, *names: str) -> None:
@@ -301,6 +301,45 @@ class Stops(unittest.TestCase):
         master.export(replace_secrets=True, restructure=True)
         self.assert_as_salt(master.change, "web2", PROD)
         self.assertEqual(master.change("web1", DEV), {"a": 1, "luks": "mine"})
+
+    def test_a_secret_that_leaves_a_frozen_file_does_not_outlast_its_stop(self) -> None:
+        api = "api: {password: Ap81kQp0Lm3nVb7T}\n"
+        files = {"top.sls": "base: {'*': [a], 'G@stage:prod': [db]}", "a.sls": "a: 1"}
+        master = master_of({**files, "db.sls": FROZEN + api + OWN_SECRET}, {"web1": PROD, "web2": PROD, "db1": DEV})
+        self.moved(master)
+        by_hand = {"tgt_type": "minion", "master": master.id, "minion_id": "web1", "name": "luks"}
+        master.call("POST", "/pillars", {**by_hand, "outline": {"!secret": "mine"}})
+        # The stop stays, so the dropped secret may too.
+        master.write({"db.sls": FROZEN + api})
+        self.assertRegex(master.export(replace_secrets=True)["summary"], "^Imported")
+
+        master.write({"db.sls": FROZEN})
+        for arguments in ({}, {"restructure": True}):
+            [problem] = master.export(**arguments)["problems"]
+            self.assertRegex(problem, r"^api in \S*sls.db, db of web1, db of web2: .*ends the stop")
+        self.assert_stopped("db.sls has secrets", master.change, "web2", DEV)
+        self.assertIn("db", master.change("web2", PROD))
+
+        master.run("pillar", "delete", "api", "--collection", f"{master.id}.sls.db", "--yes")
+        for minion in ("web1", "web2"):
+            master.run("pillar", "delete", "db", "--minion", minion, "--master", master.id, "--yes")
+        self.assertRegex(master.export()["summary"], "^Imported")
+        self.assertEqual(master.change("web1", DEV), {"a": 1, "size": 4, "db": {}, "luks": "mine"})
+
+    def test_a_name_that_goes_back_to_salt_leaves_no_copy(self) -> None:
+        files = {"top.sls": "base: {'*': [a], 'G@stage:prod': [db]}", "a.sls": "a: 1\nb: 2"}
+        master = master_of({**files, "db.sls": FROZEN + OWN_SECRET}, {"web1": PROD, "web2": PROD, "db1": DEV})
+        self.moved(master)
+        by_hand = {"tgt_type": "minion", "master": master.id, "minion_id": "web1", "name": "mine"}
+        master.call("POST", "/pillars", {**by_hand, "value": 1})
+        # No file gives this name, so it is not a copy.
+        self.moved(master, keep="mine")
+
+        self.assertRegex(master.export(keep="mine,b", replace_secrets=True)["problems"][0], "^b: .*restructure=True")
+        self.assertRegex(master.export(keep="mine,d*")["problems"][0], "^db: .*restructure=True")
+        self.moved(master, keep="mine,b,d*", restructure=True)
+        self.assertEqual(master.change("web1", DEV), {"a": 1, "size": 4, "mine": 1})
+        self.moved(master, keep="mine,b,d*")
 
     @soak_test
     def test_only_an_export_that_leaves_secrets_without_a_stop_is_refused(self) -> None:

@@ -8,10 +8,11 @@ from ..api import ApiError, call_api
 from ..fleet import counted
 from ..outline import read_key
 from .collection import LIFT, stop_name, target_stop_name
+from .estate import Estate
 from .markers import FILE_INFIX, MERGE_OPTIONS, STOPS_SUFFIX
 from .naming import Names
 from .plan import MERGE_TITLE, Plan
-from .stops import TITLES
+from .stops import GUARDED, TITLES
 from .stored import Stored, list_all, read_stored, scope_of
 from .values import keys_of
 from .wording import describe_refusal, some_of
@@ -28,6 +29,8 @@ class TargetStop:
     stopped: set[str]
     # The collections that lift it.
     lifting: set[str]
+    # The names of the secret pillars that the file has given, in this export or an earlier one.
+    guarded: set[str]
 
 
 class Earlier:
@@ -38,11 +41,11 @@ class Earlier:
     per target. Raises ``ApiError``.
     """
 
-    def __init__(self, options, token, pillars_of_files, restructure, live_names):
+    def __init__(self, options, token, estate: Estate, restructure):
+        pillars_of_files, live_names = estate.pillars, estate.live.keys()
         self._options, self._token, self._restructure = options, token, restructure
         self._master = master = options["master"]
         self._given = {name for pillar in pillars_of_files.values() for name in pillar} | {MERGE_OPTIONS, *live_names}
-        self._live_names = live_names
         of_target = re.compile(rf"{re.escape(master)}\.(?!0+-)\d\d+-")
         prefixes = tuple(f"{master}.{kind}." for kind in ("sls", "same", "order", "own", "00-stop", "stop"))
         found = {one["id"]: one for one in list_all(options, token, "/collections")}
@@ -57,6 +60,8 @@ class Earlier:
                 for one in minion.get(field, ()):
                     members.setdefault(one, set()).add(minion["id"])
         merging = f"{master}.00-merge"
+        # The names that Salt goes on serving. Before the first export, no stored pillar can be a copy from the files.
+        self._in_salt = {*live_names, *(estate.kept_in if self.collections or merging in found else ())}
         own = {f"{master}.00-shared", merging, *self.collections}
         losing = _members_of_losing(minions, pillars_of_files, own, master + FILE_INFIX)
         pillars = read_stored(options, token, {*own, *losing}, pillars_of_files)
@@ -106,11 +111,18 @@ class Earlier:
         named, pillars = self.collections.keys() & self._named.get(minion, ()), self.names.pillars
         return {one for one in named if any(stored.gives_secret for stored in pillars.get(one, {}).values())}
 
-    def list_stale_secrets(self, plan: Plan, minion: str) -> list[str]:
-        """The minion's own secret pillars that would stay and override what the files now give it."""
-        own = {} if self._restructure else self.names.own.get(minion, {})
-        obsolete = (own.keys() & self._of_files[minion].keys()) - plan.own[minion].keys()
-        return [name for name in obsolete if own[name].gives_secret]
+    def list_leftover_secrets(self, plan: Plan, minions: set[str], names: set[str]) -> set[str]:
+        """The secret pillars with these names that the plan neither writes nor deletes, and that no rule takes away."""
+        named = (plan.collections[one] for one in {one for minion in minions for one in plan.named(minion)})
+        scopes = [(f"in {one.id}", self.names.pillars.get(one.id, {}), {*one.pillars, *one.untouched}) for one in named]
+        scopes += [(f"of {minion}", self.names.own.get(minion, {}), plan.own[minion].keys()) for minion in minions]
+        deleted = {stored.pid for _, stored in self._stale(plan) if self._restructure}
+        return {
+            f"{name} {place}"
+            for place, stored, planned in scopes
+            for name in (names & stored.keys()) - planned
+            if stored[name].gives_secret and stored[name].pid not in deleted
+        }
 
     def named(self, plan, minion):
         """Return the minion's explicit memberships. Those added by hand are kept and take precedence."""
@@ -169,9 +181,10 @@ class Earlier:
         advice = "move it to a collection of your own, bring its file back, or drop it with restructure=True"
         lost = () if self._restructure else self._lost(plan)
         problems = [f"minions would lose {one}, which the files do not give: {advice}" for one in lost]
-        if not self._restructure and (copies := {name for name, _ in self._stale(plan) if name in self._live_names}):
-            reason = "these stay in Salt because their files call other systems, but earlier copies would override them"
-            problems.append(f"{some_of(copies)}: {reason}: delete the copies with restructure=True")
+        if not self._restructure and (copies := {name for name, _ in self._stale(plan) if name in self._in_salt}):
+            reason = "these stay in Salt, but the copies from an earlier export would override them"
+            advice = "delete the copies with restructure=True, or remove the names from the files to keep Colonnade's"
+            problems.append(f"{some_of(copies)}: {reason}: {advice}")
         return problems
 
     def finish(self, plan, pillars, known):
@@ -209,14 +222,14 @@ class Earlier:
             planned.update({("collection", one["id"]): {} for one in self._retired(plan)})
             self._leaving_of = version, {}
             for (scope, name), stored in self.pillars.items():
-                if name in self._given and name not in planned.get(scope, [name]):
+                if (name in self._given or name in self._in_salt) and name not in planned.get(scope, [name]):
                     self._leaving_of[1].setdefault(name, []).append((scope, stored))
         return self._leaving_of[1]
 
     def _stale(self, plan):
         """List the obsolete pillars that would still reach a minion, except those set on it by hand."""
         found = ((name, *place) for name, places in self._leaving(plan).items() for place in places)
-        of_any_minion = {MERGE_OPTIONS, *self._live_names}
+        of_any_minion = {MERGE_OPTIONS, *self._in_salt}
         return [
             (name, stored)
             for name, (kind, scope), stored in found
@@ -233,7 +246,8 @@ def _find_target_stops(stops: dict[tuple, Stored], minions: list[dict]) -> list[
             lifting = {place[1] for (place, other), one in stops.items() if other == name and one.is_hidden}
             members = {minion for minion, ids in joined.items() if scope in ids}
             stopped = {one for one in members if lifting.isdisjoint(joined[one])}
-            found.append(TargetStop(name, scope, members, stopped, lifting))
+            guarded = {value for path, value in stored.plain.items() if path[1:2] == (GUARDED,)}
+            found.append(TargetStop(name, scope, members, stopped, lifting, guarded))
     return found
 
 

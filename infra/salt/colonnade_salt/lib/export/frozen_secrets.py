@@ -32,7 +32,7 @@ def find_secret_targets(
     nodegroups: dict[str, list[str]],
 ) -> tuple[dict[Layer, dict[str, Any]], list[str]]:
     """Return the rule that the members of each file must keep matching, and a problem for each file that has none."""
-    secret_paths = {keys_of(path) for pillar in pillars for path in pillar.fields}
+    secret_paths = _list_secret_paths(pillars)
     targets: dict[Layer, dict[str, Any]] = {}
     problems: list[str] = []
     for layer in (one for one in layers if one.doubt):
@@ -50,6 +50,18 @@ def find_secret_targets(
         if target and rules.grains_in(target):
             targets[layer] = target
     return targets, problems
+
+
+def list_guarded(
+    layers: list[Layer], targets: dict[Layer, dict[str, Any]], pillars: Iterable[Pillar], plan: Plan, earlier: Earlier
+) -> dict[Layer, set[str]]:
+    """Return the names of each file's secret pillars, including those that it has dropped, which stay in Colonnade."""
+    secret_paths = _list_secret_paths(pillars)
+    guarded = {layer: set(_list_secret_names(layer, secret_paths)) for layer in targets}
+    for stop in earlier.target_stops:
+        if (layer := _find_file(stop, layers, targets, plan, earlier)) and layer in guarded:
+            guarded[layer] |= stop.guarded
+    return guarded
 
 
 def check_leavers(layers: list[Layer], targets: dict[Layer, dict[str, Any]], plan: Plan, earlier: Earlier) -> list[str]:
@@ -91,13 +103,14 @@ def check_retired_stops(
     skipped: dict[str, set[str]] = {}
     for stop in (one for one in earlier.target_stops if not _is_planned(one, plan)):
         layer = _find_file(stop, layers, targets, plan, earlier)
+        # No host can leave a target that tests only its id.
+        if layer and layer.target and not rules.grains_in(layer.target):
+            continue
         if layer and layer not in targets:
-            for minion in stop.members & layer.members.keys():
-                stale.update(f"{name} of {minion}" for name in earlier.list_stale_secrets(plan, minion))
-        # No host can leave a target that tests only its id, and the stop never applies to the master's own ID.
-        if not (layer and layer.target and not rules.grains_in(layer.target)):
-            for minion in stop.members - stop.stopped - plan.own.keys() - {runner_id}:
-                skipped.setdefault(minion, earlier.named_with_secrets(minion)).add(stop.collection)
+            stale |= earlier.list_leftover_secrets(plan, stop.members & layer.members.keys(), stop.guarded)
+        # The stop never applies to the master's own ID.
+        for minion in stop.members - stop.stopped - plan.own.keys() - {runner_id}:
+            skipped.setdefault(minion, earlier.named_with_secrets(minion)).add(stop.collection)
     by_flags: dict[str, list[str]] = {}
     for minion, collections in skipped.items():
         by_flags.setdefault(_write_flags(collections), []).append(minion)
@@ -110,9 +123,10 @@ def check_retired_stops(
     ]
     if stale:
         problems.append(
-            f"{some_of(stale)}: these secret pillars would override the files, and stay with a host that leaves its "
-            "target, because this export ends the stop of a frozen file: delete them with restructure=True, but "
-            "first move any that you set by hand to a collection of your own"
+            f"{some_of(stale)}: these secret pillars would stay with a host that leaves its target, because this "
+            "export ends the stop of a frozen file. First move any that you set by hand to a collection of your own. "
+            "Then add restructure=True, which deletes those that a file still gives, and delete the others with "
+            "colonnade pillar delete"
         )
     return problems
 
@@ -127,15 +141,12 @@ def _find_file(
     """Return the file of a stop. If it is gone, a file with a new stop, the same target and its secrets replaces it."""
     if same := next((one for one in layers if target_stop_name(one.label) == stop.name), None):
         return same
-    names, known = earlier.names, {one.name for one in earlier.target_stops}
-    given_up = {one for minion in stop.members for one in earlier.named_with_secrets(minion)} - plan.collections.keys()
-    scopes = [*(names.pillars[one] for one in given_up), *(names.own.get(minion, {}) for minion in stop.members)]
-    secrets = {name for pillars in scopes for name, stored in pillars.items() if stored.gives_secret}
-    stored_rules = [rule for one in stop.lifting if (rule := names.rules.get(one))]
+    known = {one.name for one in earlier.target_stops}
+    stored_rules = [rule for one in stop.lifting if (rule := earlier.names.rules.get(one))]
     for layer, target in targets.items():
         rule = rules.for_master(plan.master, target)
         has_same_target = any(rules.rule_to_store(rule, stored) == stored for stored in stored_rules)
-        if has_same_target and target_stop_name(layer.label) not in known and not secrets.isdisjoint(layer.texts):
+        if has_same_target and target_stop_name(layer.label) not in known and stop.guarded & {*layer.texts}:
             return layer
     return None
 
@@ -149,6 +160,10 @@ def _list_leftover_secrets(minion: str, plan: Plan, earlier: Earlier) -> list[st
     own = earlier.names.own.get(minion, {})
     secret = {name for name, one in own.items() if one.gives_secret}
     return sorted(secret - plan.own[minion].keys())
+
+
+def _list_secret_paths(pillars: Iterable[Pillar]) -> set[tuple[str, ...]]:
+    return {keys_of(path) for pillar in pillars for path in pillar.fields}
 
 
 def _list_secret_names(layer: Layer, secret_paths: set[tuple[str, ...]]) -> list[str]:

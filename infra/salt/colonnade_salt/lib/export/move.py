@@ -27,7 +27,7 @@ from .doubts import doubt_includes, doubt_merges
 from .earlier import Earlier
 from .estate import Estate
 from .facts import grains_used
-from .frozen_secrets import check_leavers, check_retired_stops, find_secret_targets
+from .frozen_secrets import check_leavers, check_retired_stops, find_secret_targets, list_guarded
 from .layers import add_proof, doubt_long_stops, find_layers, follow_top, task_of
 from .live_pillars import check_live_top, describe_kept, find_live_pillars, mark_live_files
 from .lookups import check_lookups
@@ -135,7 +135,7 @@ def export_estate(opts, token_file, **arguments):
         if estate.live:
             advice = f"{some_of(estate.live)} must stay in Salt, because their files call other systems"
         return failed("Nothing was imported.", [f"the files give no minion a pillar: {advice}"])
-    earlier = Earlier(options, token, estate.pillars, choices.restructure, estate.live)
+    earlier = Earlier(options, token, estate, choices.restructure)
     choices.partial = earlier.is_partial if choices.partial is None else choices.partial
     estate.samples = _samples_of(estate, options) if earlier.names.has_stops else {}
     layers, top_proof = ([], None) if estate.errors else _prove(opts, sources, estate, choices, sent_grains(options))
@@ -149,7 +149,8 @@ def export_estate(opts, token_file, **arguments):
         require_own_secrets(stops, layers, plan, pillars.values(), earlier.names)
         stops.add(layers, top_proof, choices.keep)
         targets, unwatched = find_secret_targets(layers, top_proof, pillars.values(), estate, _nodegroups_of(opts))
-        stops.require_targets(targets, opts["id"])
+        guarded = list_guarded(layers, targets, pillars.values(), plan, earlier)
+        stops.require_targets(targets, guarded, opts["id"])
         stops.spare_crowded()
         if "inventory_token_file" not in options:
             stops.require_inventory(opts["id"])

@@ -23,6 +23,8 @@ from .values import matches_any, slug
 
 # Colonnade recognizes an export that has stops by an empty collection, whose name remembers ``partial``.
 TITLES = {False: "Stops", True: "Stops (off)"}
+# The key under which the stop of a file's target lists the secret pillars that it guards.
+GUARDED = "guards"
 _TOP = "top.sls"
 _UNPLACED = "is not proved, and nobody has placed this minion"
 _EXPORT = "Export again"
@@ -73,7 +75,9 @@ class Stops:
                 lifting = [] if layer.proof["is_lenient"] or layer.is_of_one_host else self._plan.of_file[layer.file]
                 self._stop_failures(layer.name, layer.label, layer.target, layer.proof["failures"], lifting)
 
-    def require_targets(self, targets: dict[Layer, dict[str, Any]], runner_id: str) -> None:
+    def require_targets(
+        self, targets: dict[Layer, dict[str, Any]], guarded: dict[Layer, set[str]], runner_id: str
+    ) -> None:
         """Stop the members of these frozen files, and lift the stop by the rule of each file's target."""
         master = self._plan.master
         lifting: dict[str, Collection] = {}
@@ -84,7 +88,7 @@ class Stops:
             grains = _grains(rules.grains_in(target))
             why = f"{layer.name} has secrets, and this minion is outside its target, which tests {grains}"
             step = "Correct or send its grains, or export again, which first names any of its own secrets to delete"
-            self.base_of(layer).stops[name] = stop_of(f"{why}. {step}")
+            self.base_of(layer).stops[name] = {"stop": stop_of(f"{why}. {step}"), GUARDED: sorted(guarded[layer])}
             for label, condition in ((layer.label, target), ("orchestrations", is_runner)):
                 rule = rules.rule_to_store(rules.for_master(master, condition), None)
                 if (key := repr(rule)) not in lifting:
