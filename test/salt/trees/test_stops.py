@@ -341,6 +341,18 @@ class Stops(unittest.TestCase):
         self.assertEqual(master.change("web1", DEV), {"a": 1, "size": 4, "mine": 1})
         self.moved(master, keep="mine,b,d*")
 
+    def test_a_kept_name_is_no_copy_on_a_host_that_no_file_gives_it(self) -> None:
+        files = {"top.sls": "base: {'web*': [web], 'db*': [db]}", "web.sls": "a: 1\nluks: 2", "db.sls": "b: 1"}
+        master = master_of(files, {"web1": PROD, "db1": PROD, "db2": PROD})
+        [of_db] = [one for one in self.moved(master, keep="luks")["collections"] if one.endswith("-db")]
+        own = {"tgt_type": "minion", "master": master.id, "minion_id": "db1"}
+        shared = {"tgt_type": "collection", "collection_id": f"{master.id}.{of_db.removeprefix(master.id + '.')}"}
+        for scope, secret in ((own, "mine"), (shared, "ours")):
+            master.call("POST", "/pillars", {**scope, "name": "luks", "outline": {"!secret": secret}})
+        for arguments in ({"restructure": True}, {}):
+            self.moved(master, keep="luks", **arguments)
+            self.assertEqual([master.pillar_of(one).get("luks") for one in ("db1", "db2")], ["mine", "ours"])
+
     @soak_test
     def test_only_an_export_that_leaves_secrets_without_a_stop_is_refused(self) -> None:
         master = self.master_with_own_secrets()

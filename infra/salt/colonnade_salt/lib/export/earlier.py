@@ -62,6 +62,7 @@ class Earlier:
         merging = f"{master}.00-merge"
         # The names that Salt goes on serving. Before the first export, no stored pillar can be a copy from the files.
         self._in_salt = {*live_names, *(estate.kept_in if self.collections or merging in found else ())}
+        self._live_names, self._kept_for = live_names, estate.kept_for
         own = {f"{master}.00-shared", merging, *self.collections}
         losing = _members_of_losing(minions, pillars_of_files, own, master + FILE_INFIX)
         pillars = read_stored(options, token, {*own, *losing}, pillars_of_files)
@@ -229,12 +230,16 @@ class Earlier:
     def _stale(self, plan):
         """List the obsolete pillars that would still reach a minion, except those set on it by hand."""
         found = ((name, *place) for name, places in self._leaving(plan).items() for place in places)
-        of_any_minion = {MERGE_OPTIONS, *self._in_salt}
-        return [
-            (name, stored)
-            for name, (kind, scope), stored in found
-            if (name in (*of_any_minion, *self._of_files[scope]) if kind == "minion" else scope in plan.collections)
-        ]
+        return [(name, stored) for name, (kind, scope), stored in found if self._is_copy(plan, name, kind, scope)]
+
+    def _is_copy(self, plan: Plan, name: str, kind: str, scope: str) -> bool:
+        """A kept name overrides nothing in a scope whose minions don't get it from a file."""
+        if kind == "minion":
+            return name in (MERGE_OPTIONS, *self._live_names, *self._of_files[scope], *self._kept_for[scope])
+        if scope not in plan.collections:
+            return False
+        members = plan.collections[scope].members
+        return name in self._given or not members or any(name in self._kept_for[one] for one in members)
 
 
 def _find_target_stops(stops: dict[tuple, Stored], minions: list[dict]) -> list[TargetStop]:

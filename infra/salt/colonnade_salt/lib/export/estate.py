@@ -43,6 +43,8 @@ class Estate:
     kept: set = dataclasses.field(default_factory=set)
     # Each of those names -> the labels of the files that give it.
     kept_in: dict = dataclasses.field(default_factory=dict)
+    # Minion -> those of the names that its files give it.
+    kept_for: dict = dataclasses.field(default_factory=dict)
     # The label of a file -> the functions that it calls, and the names that it gives.
     calls: dict = dataclasses.field(default_factory=dict)
     # The names that stay in Salt because of their calls -> the labels of the files that make them.
@@ -57,6 +59,7 @@ class Estate:
             return
         self.minions[minion_id], self.grains[minion_id] = minion, minion["grains"]
         self.pillars[minion_id] = result["pillar"]
+        self.kept_for[minion_id] = {name for notes in result["notes"] for name, *_ in notes["kept"]}
         self.order[minion_id] = [tuple(file) for file, *_ in result["files"]]
         for file, values, given in result["files"]:
             self.given.setdefault(tuple(file), given)
