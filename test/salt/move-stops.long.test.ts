@@ -7,5 +7,5 @@ test('an exported tree gives a host Salt’s pillar or an error', {
   skip: await findSaltSkipReason(),
   timeout: 3_600_000,
 }, async () => {
-  await runTrees('test_stops.py', 28, { '0.5': await unpackRelease(RELEASES['0.5']) });
+  await runTrees('test_stops.py', 29, { '0.5': await unpackRelease(RELEASES['0.5']) });
 });

@@ -353,6 +353,16 @@ class Stops(unittest.TestCase):
             self.moved(master, keep="luks", **arguments)
             self.assertEqual([master.pillar_of(one).get("luks") for one in ("db1", "db2")], ["mine", "ours"])
 
+    def test_a_secret_that_was_sealed_after_the_export_does_not_outlast_its_stop(self) -> None:
+        note = "\nnote: {text: {{ 'northwards' if opts.id == 'web1' else 'southwards' }} }"
+        files = {"top.sls": "base: {'*': [a], 'G@stage:prod': [db]}", "a.sls": "a: 1", "db.sls": SECRET + note}
+        master = master_of(files, {"web1": PROD, "web2": PROD, "db1": DEV})
+        self.moved(master)
+        master.run("pillar", "seal", "note", "--minion", "web1", "--master", master.id, "--field", "text", "--yes")
+        master.write({"db.sls": "size: 4\ndb: {password: Pr81kQp0Lm3nVb7T}\nnote: {text: westwards}"})
+        self.assertRegex(master.export(replace_secrets=True)["problems"][0], "^note of web1: .*ends the stop")
+        self.assert_stopped("db.sls has secrets", master.change, "web1", DEV)
+
     @soak_test
     def test_only_an_export_that_leaves_secrets_without_a_stop_is_refused(self) -> None:
         master = self.master_with_own_secrets()

@@ -107,7 +107,9 @@ def check_retired_stops(
         if layer and layer.target and not rules.grains_in(layer.target):
             continue
         if layer and layer not in targets:
-            stale |= earlier.list_leftover_secrets(plan, stop.members & layer.members.keys(), stop.guarded)
+            # A pillar can become secret after its stop was written.
+            names = {*stop.guarded, *layer.texts}
+            stale |= earlier.list_leftover_secrets(plan, stop.members & layer.members.keys(), names)
         # The stop never applies to the master's own ID.
         for minion in stop.members - stop.stopped - plan.own.keys() - {runner_id}:
             skipped.setdefault(minion, earlier.named_with_secrets(minion)).add(stop.collection)
