@@ -29,7 +29,7 @@ class TargetStop:
     stopped: set[str]
     # The collections that lift it.
     lifting: set[str]
-    # The names of the secret pillars that the file has given, in this export or an earlier one.
+    # The names of all pillars that the file has ever given.
     guarded: set[str]
 
 

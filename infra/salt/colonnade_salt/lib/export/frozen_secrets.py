@@ -32,7 +32,7 @@ def find_secret_targets(
     nodegroups: dict[str, list[str]],
 ) -> tuple[dict[Layer, dict[str, Any]], list[str]]:
     """Return the rule that the members of each file must keep matching, and a problem for each file that has none."""
-    secret_paths = _list_secret_paths(pillars)
+    secret_paths = {keys_of(path) for pillar in pillars for path in pillar.fields}
     targets: dict[Layer, dict[str, Any]] = {}
     problems: list[str] = []
     for layer in (one for one in layers if one.doubt):
@@ -53,11 +53,10 @@ def find_secret_targets(
 
 
 def list_guarded(
-    layers: list[Layer], targets: dict[Layer, dict[str, Any]], pillars: Iterable[Pillar], plan: Plan, earlier: Earlier
+    layers: list[Layer], targets: dict[Layer, dict[str, Any]], plan: Plan, earlier: Earlier
 ) -> dict[Layer, set[str]]:
-    """Return the names of each file's secret pillars, including those that it has dropped, which stay in Colonnade."""
-    secret_paths = _list_secret_paths(pillars)
-    guarded = {layer: set(_list_secret_names(layer, secret_paths)) for layer in targets}
+    """Return all names that each file has ever given. A dropped pillar stays, and a plain one may be sealed later."""
+    guarded = {layer: set(layer.texts) for layer in targets}
     for stop in earlier.target_stops:
         if (layer := _find_file(stop, layers, targets, plan, earlier)) and layer in guarded:
             guarded[layer] |= stop.guarded
@@ -107,9 +106,7 @@ def check_retired_stops(
         if layer and layer.target and not rules.grains_in(layer.target):
             continue
         if layer and layer not in targets:
-            # A pillar can become secret after its stop was written.
-            names = {*stop.guarded, *layer.texts}
-            stale |= earlier.list_leftover_secrets(plan, stop.members & layer.members.keys(), names)
+            stale |= earlier.list_leftover_secrets(plan, stop.members & layer.members.keys(), stop.guarded)
         # The stop never applies to the master's own ID.
         for minion in stop.members - stop.stopped - plan.own.keys() - {runner_id}:
             skipped.setdefault(minion, earlier.named_with_secrets(minion)).add(stop.collection)
@@ -140,7 +137,7 @@ def _is_planned(stop: TargetStop, plan: Plan) -> bool:
 def _find_file(
     stop: TargetStop, layers: list[Layer], targets: dict[Layer, dict[str, Any]], plan: Plan, earlier: Earlier
 ) -> Layer | None:
-    """Return the file of a stop. If it is gone, a file with a new stop, the same target and its secrets replaces it."""
+    """Return the file of a stop. If it is gone, a file with a new stop, the same target and its names replaces it."""
     if same := next((one for one in layers if target_stop_name(one.label) == stop.name), None):
         return same
     known = {one.name for one in earlier.target_stops}
@@ -162,10 +159,6 @@ def _list_leftover_secrets(minion: str, plan: Plan, earlier: Earlier) -> list[st
     own = earlier.names.own.get(minion, {})
     secret = {name for name, one in own.items() if one.gives_secret}
     return sorted(secret - plan.own[minion].keys())
-
-
-def _list_secret_paths(pillars: Iterable[Pillar]) -> set[tuple[str, ...]]:
-    return {keys_of(path) for pillar in pillars for path in pillar.fields}
 
 
 def _list_secret_names(layer: Layer, secret_paths: set[tuple[str, ...]]) -> list[str]:

@@ -149,8 +149,7 @@ def export_estate(opts, token_file, **arguments):
         require_own_secrets(stops, layers, plan, pillars.values(), earlier.names)
         stops.add(layers, top_proof, choices.keep)
         targets, unwatched = find_secret_targets(layers, top_proof, pillars.values(), estate, _nodegroups_of(opts))
-        guarded = list_guarded(layers, targets, pillars.values(), plan, earlier)
-        stops.require_targets(targets, guarded, opts["id"])
+        stops.require_targets(targets, list_guarded(layers, targets, plan, earlier), opts["id"])
         stops.spare_crowded()
         if "inventory_token_file" not in options:
             stops.require_inventory(opts["id"])

@@ -23,7 +23,7 @@ from .values import matches_any, slug
 
 # Colonnade recognizes an export that has stops by an empty collection, whose name remembers ``partial``.
 TITLES = {False: "Stops", True: "Stops (off)"}
-# The key under which the stop of a file's target lists the secret pillars that it guards.
+# The key under which the stop of a file's target lists the file's pillars.
 GUARDED = "guards"
 _TOP = "top.sls"
 _UNPLACED = "is not proved, and nobody has placed this minion"
