@@ -36,7 +36,7 @@ export {
 export { createOutlineResolver, type OutlineResolution, type OutlineResolver } from './outlines/resolve.ts';
 export { buildMinionNameFacts, type MinionNameFacts } from './outlines/resolver-state.ts';
 export { GENERATED_PLACEHOLDER, isSecretStandIn } from './outlines/stand-ins.ts';
-export { describeStop, isStopActive, listStopReferences } from './outlines/stops.ts';
+export { describeStop, isStopActive, isStopLifted, listStopReferences } from './outlines/stops.ts';
 export { isCycleOrOverLimit, type MarkerProblem, toResolveError } from './outlines/unresolvable.ts';
 export { mergePillarScopes } from './pillar-scopes.ts';
 export {

@@ -201,6 +201,8 @@ class Stops(unittest.TestCase):
             self.assert_stopped("db.sls has secrets.* grain stage", master.change, minion, DEV)
         self.assertEqual(named_in_health(master), {"web2", "web3"})
         self.assert_as_salt(master.change, "web3", PROD)
+        for minion, is_stopped in {"web1": False, "web2": True}.items():
+            self.assertEqual("(stopped)" in master.run("explain", minion, "--master", master.id), is_stopped, minion)
         self.assertIn("motd", master.change("web1", {**PROD, "os": "Rocky"}))
         like(master, master.opts["id"], "web1")
         self.assertIn("db", master.pillar_of(master.opts["id"]))

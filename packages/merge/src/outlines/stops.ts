@@ -14,12 +14,18 @@ import {
   type PillarReference,
   valueToOutline,
 } from '@colonnade/value/outline';
+import { isHiddenKey } from '../delivery.ts';
 import type { LayeredPillarKey } from '../layers.ts';
 
 export function listStopReferences({ value }: PillarRecord): PillarReference[] {
   return listMarkers(readOutline(value)?.value ?? null)
     .flatMap(({ marker }) => listMarkerReferences(marker))
     .filter(({ name }) => name === EXPORT_STOP_PILLAR);
+}
+
+/** A hidden layer lifts a stop, whether it applies before or after it. A partial export hides the stop itself. */
+export function isStopLifted(key: LayeredPillarKey): boolean {
+  return isHiddenKey(key) && key.layers.some((layer) => listStopReferences(layer).length === 0);
 }
 
 export function describeStop({ keys: [message = '', ...path] }: PillarReference): string {

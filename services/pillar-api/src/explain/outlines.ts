@@ -13,6 +13,7 @@ import {
   getInventoryGrains,
   hasOutlineLayer,
   isHiddenKey,
+  isStopLifted,
   type LayeredPillarKey,
   listGrainPaths,
 } from '@colonnade/merge';
@@ -80,6 +81,7 @@ export async function explainOutlines(
     const layeredKey = find(key.name);
     if (layeredKey === undefined || !hasOutlineLayer(layeredKey)) return [key];
     if (layeredKey.layers.every(({ value }) => readOutline(value)?.generated)) return [];
+    if (isExportStopPillarName(key.name) && isStopLifted(layeredKey)) return [];
     const resolution = resolved.resolutions.get(key.name);
     if (resolution === undefined) return [{ ...key, hidden: isHiddenKey(layeredKey) }];
     remainingBytes -= toCanonicalBytes(resolution.value).length;
@@ -87,7 +89,7 @@ export async function explainOutlines(
     const problems = resolved.problems.filter(({ name }) => name === key.name);
     const fields = explainOutlineFields(layeredKey, resolution, problems, targets);
     if (!isExportStopPillarName(key.name)) return [{ ...key, hidden: isHiddenKey(layeredKey), fields }];
-    // A stop refers to nothing that anyone could look up, and a lifted one has no effect.
+    // A stop refers to nothing that anyone could look up, and an inactive one has no effect.
     const stops = fields.filter(({ fault }) => fault).map(({ refers_to: _, ...field }) => field);
     return stops.length === 0 ? [] : [{ ...key, hidden: isHiddenKey(layeredKey), fields: stops }];
   });

@@ -24,6 +24,7 @@ import {
   describeStop,
   isHiddenKey,
   isStopActive,
+  isStopLifted,
   listStopReferences,
   memoize,
   mergeScopes,
@@ -107,9 +108,7 @@ async function findStopped(
       mergeScopes(scopes, (scope) => shared.get(scope) ?? ownPillars.get(scope) ?? []),
     );
     return mergedKeys.flatMap((key) => {
-      const isStop =
-        isExportStopPillarName(key.name) && key.layers.every((layer) => listStopReferences(layer).length > 0);
-      if (!isStop) return [];
+      if (!isExportStopPillarName(key.name) || isStopLifted(key)) return [];
       return key.layers
         .slice(-1)
         .flatMap(listStopReferences)
