@@ -168,7 +168,7 @@ class Earlier:
                 one["id"] for one in self._retired(plan)
             ],
             "collections with a rule apply in ID order, so the exported values override": self._overridden,
-            "minions lose these pillars, which the files do not give": self._lost(plan) if self._restructure else (),
+            "minions lose these pillars, which are not exported": self._lost(plan) if self._restructure else (),
             f"pillars with these names are no longer needed in their scopes, and {stale}": {
                 name for name, _ in self._stale(plan)
             },
@@ -181,7 +181,7 @@ class Earlier:
         """Report the pillars that minions would lose. They may have been added by hand, or their file removed."""
         advice = "move it to a collection of your own, bring its file back, or drop it with restructure=True"
         lost = () if self._restructure else self._lost(plan)
-        problems = [f"minions would lose {one}, which the files do not give: {advice}" for one in lost]
+        problems = [f"minions would lose {one}, which is not exported: {advice}" for one in lost]
         if not self._restructure and (copies := {name for name, _ in self._stale(plan) if name in self._in_salt}):
             reason = "these stay in Salt, but the copies from an earlier export would override them"
             advice = "delete the copies with restructure=True, or remove the names from the files to keep Colonnade's"

@@ -121,11 +121,12 @@ def check_retired_stops(
         for flags, minions in sorted(by_flags.items())
     ]
     if stale:
+        hint = "" if earlier.names.restructure else ". restructure=True deletes those that a file still gives"
         problems.append(
             f"{some_of(stale)}: these secret pillars would stay with a host that leaves its target, because this "
             "export ends the stop of a frozen file. First move any that you set by hand to a collection of your own. "
-            "Then add restructure=True, which deletes those that a file still gives, and delete the others with "
-            "colonnade pillar delete"
+            f"Delete the others with colonnade pillar delete NAME, and --minion MINION --master {plan.master} or "
+            f"--collection ID{hint}"
         )
     return problems
 
