@@ -589,7 +589,8 @@ base:
     @unittest.skipUnless(SETTINGS["releases"]["0.3"], "only in the soak run")
     def test_an_estate_of_release_0_3_keeps_its_pillars_and_memberships(self):
         host = "{% import_yaml 'hosts/' ~ grains.id ~ '.sls' as host %}"
-        top = "base: {'*': [common, real], 'not db*': [mon], web1: [hosts.web1], web2: [hosts.web2], web3: [hosts.web3]"
+        own = "".join(f"  web{number}: [hosts.web{number}]\n" for number in (1, 2, 3))
+        top = f"base:\n  '*': [common, real]\n  'not db*': [mon]\n{own}"
         files = {
             "common.sls": "label: {{ grains.area }}-{{ grains.virtual }}\nq: {routing_key: orders, password: hunter}\n"
             "ssh: {port: 22 {% if grains.id != 'web1' %}, relay: true {% endif %}}",
@@ -599,7 +600,7 @@ base:
             **{f"areas/{area}.sls": f"gateway: {area}" for area in ("north", "south")},
             **{f"hosts/{host}.sls": "backup: {hour: 3}" for host in ("web1", "web2", "web3")},
         }
-        by_grain = ", 'area:{{ grains.area }}': [{match: grain}, 'areas.{{ grains.area }}']}"
+        by_grain = "  'area:{{ grains.area }}': [{match: grain}, 'areas.{{ grains.area }}']"
         minions = {"web1": NORTH, "web2": SOUTH, "web3": SOUTH}
         master = Master(SETTINGS, {**files, "top.sls": host + top + by_grain}, minions)
         master.export_with_release("0.3")
