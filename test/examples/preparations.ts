@@ -2,6 +2,8 @@
 
 /** The made-up IDs, hosts and paths in the examples, and their replacements in the tests. */
 export const SUBSTITUTIONS: readonly (readonly [RegExp, string])[] = [
+  // Other examples leave deleted values of this name in several scopes.
+  [/restore pay\/key/u, 'restore old/key'],
   [/0198f2d4-[\w-]+|0my5sy05jf91|5f1c9b7e02d4a683(?= --yes)|(?<=generation get )\S+/gu, '"$ID"'],
   [/(?<=--(?:clock|to|at|since) )42\b|(?<=--from )12\b/gu, '"$(c pillar get motd --root | jq .clock)"'],
   [/(?<=--number )17/gu, '"$ID"'],
@@ -99,6 +101,9 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
     `echo one | c pillar create pin --root --secret --propose --reason Why || :; ${NEWEST_PROPOSAL}`,
   ],
   [/^exposure --user ada/u, 'c token create ada --role viewer'],
+  [/^exposure --secret tls_key_/u, 'echo one | c pillar create tls_key_passphrase --collection web --secret'],
+  [/^explain --service/u, 'c service set shop --collection web'],
+  [/^service set .*web-shop/u, 'c collection create web-shop'],
   [/^render estate/u, 'c pull estate'],
   [
     /^render .*--gpg/u,
@@ -109,10 +114,14 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/^render .*--gpg/u, "gpg --batch --passphrase '' --quick-generate-key salt-master future-default"],
   [/^revocation delete/u, 'ID=$(c revocation create --user bob | jq -r .id)'],
   [/^schema (?:get|list|delete)/u, "echo 'type: string' | c schema set timezone --root --schema -"],
-  [/^secret /u, 'c master set salt-east --env stage; echo one | c secret create pay/key --collection web'],
+  [/^secret /u, 'c master set salt-east --env stage -y; echo one | c secret create pay/key --collection web'],
   [/^secret (?!create)/u, 'echo two | c secret create pay/key --env stage'],
   [/^secret create db/u, 'echo one | c secret create db/password --collection web'],
-  [/^secret restore/u, 'c secret delete pay/key --env stage -y'],
+  [/^secret restore/u, 'echo one | c secret create old/key --collection web'],
+  [
+    /^secret restore/u,
+    'echo two | c secret create old/key --env stage; c secret delete old/key --env stage -y',
+  ],
   [/^secret rotate/u, 'c secret create cache/password --collection web --generate password'],
   [/^service create/u, 'c service delete shop -y'],
   [/^service unenrol/u, `c service enrol shop; ID=$(c service get shop | jq -r '.enrolment_ids[0]')`],
