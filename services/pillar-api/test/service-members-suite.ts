@@ -117,9 +117,9 @@ export function defineServiceMemberTests(prepareEnv?: () => Promise<Record<strin
   });
 
   test('a service makes no lookups, so its explanation has none', async () => {
-    const [staged, shared] = ['colonnade_secret/staged', 'colonnade_secret/shared'];
+    const [perEnv, shared] = ['colonnade_secret/per-env', 'colonnade_secret/shared'];
     const secrets = [
-      await create(inCollection('web'), `${staged};env=stage`, 'v'),
+      await create(inCollection('web'), `${perEnv};env=stage`, 'v'),
       await create(inCollection('web'), shared, 'v'),
     ];
     const outline = { password: { '!secret-ref': shared } };
@@ -127,7 +127,7 @@ export function defineServiceMemberTests(prepareEnv?: () => Promise<Record<strin
     const { lookups } = await sendOk(admin, 'GET /explain?lookups=all&master=m1&minion_id=web-1');
     assert.deepEqual(
       (lookups as { failing: JsonRow[] }).failing.map(({ name }) => name),
-      [staged],
+      [perEnv],
     );
     for (const query of ['', '&lookups=all', '&lookup=shared']) {
       assert.equal((await explain('shop', query)).lookups, undefined);

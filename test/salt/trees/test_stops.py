@@ -364,7 +364,7 @@ class Stops(unittest.TestCase):
         master.write({"db.sls": "size: 4\ndb: {password: Pr81kQp0Lm3nVb7T}\nnote: {text: westwards}"})
         self.assertRegex(master.export(replace_secrets=True)["problems"][0], "^note of web1: .*ends the stop")
         master.write({"db.sls": "size: 4\ndb: {password: Pr81kQp0Lm3nVb7T}"})
-        self.assertRegex(master.export(replace_secrets=True)["problems"][0], "^note of web1: .*ends the stop")
+        self.assertRegex(master.export(replace_secrets=True)["problems"][-1], "^note of web1: .*ends the stop")
         self.assert_stopped("db.sls has secrets", master.change, "web1", DEV)
 
     @soak_test
