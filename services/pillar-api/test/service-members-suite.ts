@@ -117,7 +117,8 @@ export function defineServiceMemberTests(prepareEnv?: () => Promise<Record<strin
   });
 
   test('a service makes no lookups, so its explanation has none', async () => {
-    const [perEnv, shared] = ['colonnade_secret/per-env', 'colonnade_secret/shared'];
+    const perEnv = 'colonnade_secret/per-env';
+    const shared = 'colonnade_secret/shared';
     const secrets = [
       await create(inCollection('web'), `${perEnv};env=stage`, 'v'),
       await create(inCollection('web'), shared, 'v'),
