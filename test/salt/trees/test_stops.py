@@ -381,7 +381,7 @@ class Stops(unittest.TestCase):
         self.assertEqual(preview("'G@stage:prod': [pg]", {"pg.sls": SECRET}), "")
         self.assertEqual(preview("'web*': [db]", {}, skip="web2"), "")
         self.assertRegex(preview("'G@stage:prod': [pg]", {"pg.sls": OWN_SECRET}, skip="web2"), "^web2: not exported")
-        # A file with other secrets or another target is not the same file.
+        # A file with other names or another target is not the same file.
         self.assertRegex(preview("'G@stage:prod': [pg]", {"pg.sls": SECRET.replace("db:", "pg:")}), "web1 has left")
         self.assertRegex(preview("'G@os:Debian': [pg]", {"pg.sls": SECRET}), "web1 has left")
 

@@ -125,8 +125,8 @@ def check_retired_stops(
         problems.append(
             f"{some_of(stale)}: these secret pillars would stay with a host that leaves its target, because this "
             "export ends the stop of a frozen file. First move any that you set by hand to a collection of your own. "
-            f"Delete the others with colonnade pillar delete NAME, and --minion MINION --master {plan.master} or "
-            f"--collection ID{hint}"
+            f"Delete the others with colonnade pillar delete NAME, adding either --collection ID or "
+            f"--minion MINION --master {plan.master}{hint}"
         )
     return problems
 
