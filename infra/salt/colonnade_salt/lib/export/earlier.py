@@ -42,10 +42,10 @@ class Earlier:
     """
 
     def __init__(self, options, token, estate: Estate, restructure):
-        pillars_of_files, live_names = estate.pillars, estate.live.keys()
-        self._options, self._token, self._restructure = options, token, restructure
+        pillars_of_files = estate.pillars
+        self._options, self._token, self._estate, self._restructure = options, token, estate, restructure
         self._master = master = options["master"]
-        self._given = {name for pillar in pillars_of_files.values() for name in pillar} | {MERGE_OPTIONS, *live_names}
+        self._given = {name for pillar in pillars_of_files.values() for name in pillar} | {MERGE_OPTIONS, *estate.live}
         of_target = re.compile(rf"{re.escape(master)}\.(?!0+-)\d\d+-")
         prefixes = tuple(f"{master}.{kind}." for kind in ("sls", "same", "order", "own", "00-stop", "stop"))
         found = {one["id"]: one for one in list_all(options, token, "/collections")}
@@ -60,9 +60,10 @@ class Earlier:
                 for one in minion.get(field, ()):
                     members.setdefault(one, set()).add(minion["id"])
         merging = f"{master}.00-merge"
+        has_export = bool(self.collections or merging in found)
         # The names that Salt goes on serving. Before the first export, no stored pillar can be a copy from the files.
-        self._in_salt = {*live_names, *(estate.kept_in if self.collections or merging in found else ())}
-        self._live_names, self._kept_for = live_names, estate.kept_for
+        # This is a snapshot, because the proofs later add names from branches that no minion takes.
+        self._in_salt = {*estate.live, *(estate.kept_in if has_export else ())}
         own = {f"{master}.00-shared", merging, *self.collections}
         losing = _members_of_losing(minions, pillars_of_files, own, master + FILE_INFIX)
         pillars = read_stored(options, token, {*own, *losing}, pillars_of_files)
@@ -73,9 +74,9 @@ class Earlier:
         self.pillars = {place: pillars[place] for place in pillars if place not in others}
         options = self.pillars.pop((("collection", merging), MERGE_OPTIONS), Stored()).outline or {}
         is_current = found.get(merging, {}).get("name") == MERGE_TITLE
-        self.names.is_outdated = bool(self.collections or merging in found) and not (is_current or restructure)
+        self.names.is_outdated = has_export and not (is_current or restructure)
         marker = found.get(master + STOPS_SUFFIX, {})
-        self.names.has_stops = bool(restructure or marker or not (self.collections or merging in found))
+        self.names.has_stops = bool(restructure or marker or not has_export)
         self.had_stops = bool(marker)
         self.is_partial = marker.get("name") == TITLES[True]
         # Somebody may have given an earlier estate a default strategy.
@@ -85,7 +86,7 @@ class Earlier:
             for (_, scope), name in others
             if any(name in pillars_of_files[minion] for minion in losing[scope])
         ]
-        self._leaving_of, self._of_files, self._sealed = (None, {}), pillars_of_files, {}
+        self._leaving_of, self._sealed = (None, {}), {}
         self.names.titles = {key: one["name"] for key, one in self.collections.items()}
         for ((kind, scope), name), stored in self.pillars.items():
             (self.names.pillars if kind == "collection" else self.names.own).setdefault(scope, {})[name] = stored
@@ -112,18 +113,21 @@ class Earlier:
         named, pillars = self.collections.keys() & self._named.get(minion, ()), self.names.pillars
         return {one for one in named if any(stored.gives_secret for stored in pillars.get(one, {}).values())}
 
-    def list_leftover_secrets(self, plan: Plan, minions: set[str], names: set[str]) -> set[str]:
-        """The secret pillars with these names that the plan neither writes nor deletes, and that no rule takes away."""
+    def list_leftover_secrets(self, plan: Plan, minions: set[str], names: set[str]) -> dict[str, str]:
+        """Label, by ID, the secret pillars with these names that the plan doesn't write and no rule takes away."""
         named = (plan.collections[one] for one in {one for minion in minions for one in plan.named(minion)})
         scopes = [(f"in {one.id}", self.names.pillars.get(one.id, {}), {*one.pillars, *one.untouched}) for one in named]
         scopes += [(f"of {minion}", self.names.own.get(minion, {}), plan.own[minion].keys()) for minion in minions]
-        deleted = {stored.pid for _, stored in self._stale(plan) if self._restructure}
         return {
-            f"{name} {place}"
+            stored[name].pid: f"{name} {place}"
             for place, stored, planned in scopes
             for name in (names & stored.keys()) - planned
-            if stored[name].gives_secret and stored[name].pid not in deleted
+            if stored[name].gives_secret
         }
+
+    def list_deleted(self, plan: Plan) -> list[Stored]:
+        """The obsolete pillars that ``finish`` deletes."""
+        return [stored for _, stored in self._stale(plan)] if self._restructure else []
 
     def named(self, plan, minion):
         """Return the minion's explicit memberships. Those added by hand are kept and take precedence."""
@@ -192,7 +196,7 @@ class Earlier:
         """Unseal and delete the pillars that restructuring requires, which an import cannot do. Raises ``ApiError``."""
         opening = [one for one in pillars if one.is_opening]
         steps = [("PUT", f"/pillars/{one.stored.pid}/outline", {"outline": one.outline()}) for one in opening]
-        stale = [*self._stops.values(), *(stored for _, stored in self._stale(plan) if self._restructure)]
+        stale = [*self._stops.values(), *self.list_deleted(plan)]
         steps += [("DELETE", f"/pillars/{stored.pid}", None) for stored in stale]
         if not (steps or self._restructure):
             return
@@ -234,12 +238,13 @@ class Earlier:
 
     def _is_copy(self, plan: Plan, name: str, kind: str, scope: str) -> bool:
         """A kept name overrides nothing in a scope whose minions don't get it from a file."""
+        estate = self._estate
         if kind == "minion":
-            return name in (MERGE_OPTIONS, *self._live_names, *self._of_files[scope], *self._kept_for[scope])
+            return name in (MERGE_OPTIONS, *estate.live, *estate.pillars[scope], *estate.kept_for[scope])
         if scope not in plan.collections:
             return False
         members = plan.collections[scope].members
-        return name in self._given or not members or any(name in self._kept_for[one] for one in members)
+        return name in self._given or not members or any(name in estate.kept_for[one] for one in members)
 
 
 def _find_target_stops(stops: dict[tuple, Stored], minions: list[dict]) -> list[TargetStop]:

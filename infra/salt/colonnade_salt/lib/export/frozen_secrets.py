@@ -21,6 +21,9 @@ from .secret_fields import Pillar
 from .values import keys_of, leaves
 from .wording import some_of
 
+# Each stored stop of a target, with its file if that still exists.
+StoredStops = list[tuple[TargetStop, Layer | None]]
+
 _TESTS_MORE_THAN_ID = re.compile(r"(?<!\S)[GPIJS]\S?@")
 
 
@@ -52,22 +55,29 @@ def find_secret_targets(
     return targets, problems
 
 
-def list_guarded(
-    layers: list[Layer], targets: dict[Layer, dict[str, Any]], plan: Plan, earlier: Earlier
-) -> dict[Layer, set[str]]:
+def match_stored_stops(
+    layers: list[Layer], targets: dict[Layer, dict[str, Any]], master: str, earlier: Earlier
+) -> StoredStops:
+    """Find the file of each stop. If it is gone, a file with a new stop, the same target and its names replaces it."""
+    by_name = {target_stop_name(one.label): one for one in reversed(layers)}
+    known = {one.name for one in earlier.target_stops}
+    new = {one: rules.for_master(master, targets[one]) for one in targets if target_stop_name(one.label) not in known}
+    return [(stop, by_name.get(stop.name) or _find_successor(stop, new, earlier)) for stop in earlier.target_stops]
+
+
+def list_guarded(stops: StoredStops, targets: dict[Layer, dict[str, Any]]) -> dict[Layer, set[str]]:
     """Return all names that each file has ever given. A dropped pillar stays, and a plain one may be sealed later."""
     guarded = {layer: set(layer.texts) for layer in targets}
-    for stop in earlier.target_stops:
-        if (layer := _find_file(stop, layers, targets, plan, earlier)) and layer in guarded:
+    for stop, layer in stops:
+        if layer and layer in guarded:
             guarded[layer] |= stop.guarded
     return guarded
 
 
-def check_leavers(layers: list[Layer], targets: dict[Layer, dict[str, Any]], plan: Plan, earlier: Earlier) -> list[str]:
+def check_leavers(stops: StoredStops, plan: Plan, earlier: Earlier) -> list[str]:
     """Return a problem for each minion that would lose the stop of a file's target, but keep the file's secrets."""
     left: dict[str, set[str]] = {}
-    for stop in earlier.target_stops:
-        layer = _find_file(stop, layers, targets, plan, earlier)
+    for stop, layer in stops:
         leaving = (stop.members & plan.own.keys()) - set(layer.members if layer else ())
         # A minion that is not exported keeps its memberships, so it stays stopped as long as the stop is planned.
         if not _is_planned(stop, plan):
@@ -95,18 +105,19 @@ def check_leavers(layers: list[Layer], targets: dict[Layer, dict[str, Any]], pla
 
 
 def check_retired_stops(
-    layers: list[Layer], targets: dict[Layer, dict[str, Any]], plan: Plan, earlier: Earlier, runner_id: str
+    stops: StoredStops, targets: dict[Layer, dict[str, Any]], plan: Plan, earlier: Earlier, runner_id: str
 ) -> list[str]:
     """Report the members that are still in a file's target, but would keep its secrets if they left it later."""
-    stale: set[str] = set()
+    leftovers: dict[str, str] = {}
     skipped: dict[str, set[str]] = {}
-    for stop in (one for one in earlier.target_stops if not _is_planned(one, plan)):
-        layer = _find_file(stop, layers, targets, plan, earlier)
+    for stop, layer in stops:
+        if _is_planned(stop, plan):
+            continue
         # No host can leave a target that tests only its id.
         if layer and layer.target and not rules.grains_in(layer.target):
             continue
         if layer and layer not in targets:
-            stale |= earlier.list_leftover_secrets(plan, stop.members & layer.members.keys(), stop.guarded)
+            leftovers |= earlier.list_leftover_secrets(plan, stop.members & layer.members.keys(), stop.guarded)
         # The stop never applies to the master's own ID.
         for minion in stop.members - stop.stopped - plan.own.keys() - {runner_id}:
             skipped.setdefault(minion, earlier.named_with_secrets(minion)).add(stop.collection)
@@ -120,7 +131,8 @@ def check_retired_stops(
         f"--minion MINION --master {plan.master}, then run colonnade minion remove {plan.master} MINION {flags}"
         for flags, minions in sorted(by_flags.items())
     ]
-    if stale:
+    deleted = {one.pid for one in earlier.list_deleted(plan)}
+    if stale := {label for pid, label in leftovers.items() if pid not in deleted}:
         hint = "" if earlier.names.restructure else ". restructure=True deletes those that a file still gives"
         problems.append(
             f"{some_of(stale)}: these secret pillars would stay with a host that leaves its target, because this "
@@ -135,18 +147,11 @@ def _is_planned(stop: TargetStop, plan: Plan) -> bool:
     return stop.collection in plan.collections and stop.name in plan.collections[stop.collection].stops
 
 
-def _find_file(
-    stop: TargetStop, layers: list[Layer], targets: dict[Layer, dict[str, Any]], plan: Plan, earlier: Earlier
-) -> Layer | None:
-    """Return the file of a stop. If it is gone, a file with a new stop, the same target and its names replaces it."""
-    if same := next((one for one in layers if target_stop_name(one.label) == stop.name), None):
-        return same
-    known = {one.name for one in earlier.target_stops}
+def _find_successor(stop: TargetStop, new_rules: dict[Layer, dict[str, Any]], earlier: Earlier) -> Layer | None:
     stored_rules = [rule for one in stop.lifting if (rule := earlier.names.rules.get(one))]
-    for layer, target in targets.items():
-        rule = rules.for_master(plan.master, target)
+    for layer, rule in new_rules.items():
         has_same_target = any(rules.rule_to_store(rule, stored) == stored for stored in stored_rules)
-        if has_same_target and target_stop_name(layer.label) not in known and stop.guarded & {*layer.texts}:
+        if has_same_target and stop.guarded & {*layer.texts}:
             return layer
     return None
 

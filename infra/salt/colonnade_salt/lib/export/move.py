@@ -27,7 +27,7 @@ from .doubts import doubt_includes, doubt_merges
 from .earlier import Earlier
 from .estate import Estate
 from .facts import grains_used
-from .frozen_secrets import check_leavers, check_retired_stops, find_secret_targets, list_guarded
+from .frozen_secrets import check_leavers, check_retired_stops, find_secret_targets, list_guarded, match_stored_stops
 from .layers import add_proof, doubt_long_stops, find_layers, follow_top, task_of
 from .live_pillars import check_live_top, describe_kept, find_live_pillars, mark_live_files
 from .lookups import check_lookups
@@ -144,12 +144,13 @@ def export_estate(opts, token_file, **arguments):
     secrecy = _secrecy_of(estate, choices, layers, earlier.sealed, remembered)
     plan, pillars, doubts = _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices)
     stops = Stops(plan, estate, earlier.names, choices.partial)
-    targets, unwatched = {}, []
+    watched = layers if earlier.names.has_stops else []
+    targets, unwatched = find_secret_targets(watched, top_proof, pillars.values(), estate, _nodegroups_of(opts))
+    stored_stops = match_stored_stops(layers, targets, plan.master, earlier)
     if earlier.names.has_stops:
         require_own_secrets(stops, layers, plan, pillars.values(), earlier.names)
         stops.add(layers, top_proof, choices.keep)
-        targets, unwatched = find_secret_targets(layers, top_proof, pillars.values(), estate, _nodegroups_of(opts))
-        stops.require_targets(targets, list_guarded(layers, targets, plan, earlier), opts["id"])
+        stops.require_targets(targets, list_guarded(stored_stops, targets), opts["id"])
         stops.spare_crowded()
         if "inventory_token_file" not in options:
             stops.require_inventory(opts["id"])
@@ -210,8 +211,8 @@ def export_estate(opts, token_file, **arguments):
     if missing := sorted(grains - set(sent_grains(options))):
         problems.append(f"rules need more grains: add {', '.join(missing)} to the option inventory_grains")
     problems.extend(earlier.problems(plan))
-    problems.extend(check_leavers(layers, targets, plan, earlier))
-    problems.extend(check_retired_stops(layers, targets, plan, earlier, opts["id"]))
+    problems.extend(check_leavers(stored_stops, plan, earlier))
+    problems.extend(check_retired_stops(stored_stops, targets, plan, earlier, opts["id"]))
     problems.extend(unwatched if is_stopping else ())
     # A misspelled glob would leave secrets readable.
     problems += [f"secrets= matches no field: {glob}" for glob in secrecy.unused() if ":" in glob]
