@@ -15,6 +15,7 @@ import { createReferenceCache } from './reference-cache.ts';
 import { listTechniqueUserKeys } from './technique-users.ts';
 
 const TASK_ID = '0123456789abcdef01234567';
+const OTHER_TASK_ID = '0123456789abcdef01234568';
 const NAME = 'technique/banner/1.0';
 const TECHNIQUE = {
   instances: 'merged',
@@ -65,7 +66,7 @@ test('a changed technique reaches the minions whose directives may name it, or e
   assert.equal(await listUsersAfter(remove(pid)), '');
 });
 
-test('the effects of a technique count only the minions whose directives may name it', async () => {
+test('the effects of a technique count only the minions whose directives may name it', async (t) => {
   await using estate = await openTestEstate();
   await estate.write([
     putMasterEnvs(['dev'], 'absent'),
@@ -96,11 +97,27 @@ test('the effects of a technique count only the minions whose directives may nam
   assert.deepEqual(await listRecipients(technique, createDirective('dev')), everyone);
   assert.deepEqual(await listRecipients(createPillar('base', NAME, { malformed: true })), everyone);
 
-  const task = { id: TASK_ID, templateId: 'deploy', minions: [], collections: ['web'], expiresAtMs: 9e12 };
+  const minions = [{ master: 'm', id: 'db.example' }];
+  const task = { id: TASK_ID, templateId: 'deploy', minions, collections: [], expiresAtMs: 9e12 };
   await estate.write([
     { kind: 'template.put', expect: 'absent', record: { id: 'deploy', name: 'deploy', schema: null } },
     { kind: 'task.create', record: task },
     { kind: 'pillar.create', record: { ...createDirective('base').record, ...taskTarget(TASK_ID) } },
   ]);
-  assert.deepEqual(await listRecipients(technique), everyone);
+  assert.deepEqual(await listRecipients(technique), [2, 'm/db.example,m/web.example', false]);
+  await estate.write([{ kind: 'task.setState', id: TASK_ID, expectTick: undefined, state: 'cancelled' }]);
+  assert.deepEqual(await listRecipients(technique), [1, 'm/web.example', false]);
+
+  const forCollection = { ...task, id: OTHER_TASK_ID, minions: [], collections: ['all-db'] };
+  const taskDirective = { ...createDirective('base').record, ...taskTarget(OTHER_TASK_ID) };
+  await estate.write([
+    putCollection('all-db', undefined, 'absent'),
+    putCollection('db', 'all-db', 'absent'),
+    putMinion('db-2.example', ['db'], 'absent'),
+    { kind: 'task.create', record: forCollection },
+    { kind: 'pillar.create', record: taskDirective },
+  ]);
+  assert.deepEqual(await listRecipients(technique), [2, 'm/db-2.example,m/web.example', false]);
+  t.mock.timers.enable({ apis: ['Date'], now: task.expiresAtMs });
+  assert.deepEqual(await listRecipients(technique), [1, 'm/web.example', false]);
 });

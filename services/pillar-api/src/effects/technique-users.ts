@@ -1,9 +1,18 @@
 // Narrows a change to techniques down to the minions that it can affect. A technique is part of a minion's pillar only
 // through a directive, since no reference may point to it, and a change to a directive has an event of its own.
-import { type AffectedTarget, minionEnv, parseEnv, parseServiceKey } from '@colonnade/contracts';
+import {
+  type AffectedTarget,
+  collectionEnv,
+  isLiveTask,
+  minionEnv,
+  parseEnv,
+  parseServiceKey,
+  taskEnv,
+} from '@colonnade/contracts';
 import {
   type BatchLookups,
   type EstateStore,
+  type EstateView,
   type PillarRecord,
   readHasVetoHook,
   servesGenerations,
@@ -57,7 +66,7 @@ export type TechniqueFilter = (
 
 /** Returns a function that leaves out the changed techniques that none of a minion's directives may name. */
 export async function createTechniqueFilter(
-  view: BatchLookups,
+  view: EstateView,
   { pillars: { removed, added }, fleets }: RecordDiff,
 ): Promise<TechniqueFilter> {
   const changed = [...removed, ...added].filter(({ name }) => name.startsWith('technique/'));
@@ -68,13 +77,14 @@ export async function createTechniqueFilter(
   ];
   const layers = Map.groupBy(await readWithAdded('technique/'), ({ name }) => name);
   const directives = await readWithAdded('directive/');
+  const taskTargets = await readTaskTargets(view, fleets, directives);
   const scopesByName = new Map<string, Set<string>>();
   for (const { name } of changed) {
     const names = new Set([name]);
     const scopes = directives
       .filter((directive) => mayUse(directive, names))
-      .map(({ pillarenv }) => pillarenv);
-    // A directive in an environment or a task may reach any minion.
+      .flatMap(({ pillarenv }) => taskTargets.get(pillarenv) ?? pillarenv);
+    // A directive in an environment may reach any minion.
     const isNarrow = scopes.every((scope) => ['collection', 'minion'].includes(parseEnv(scope).kind));
     if (isNarrow && layers.get(name)?.every(isTechnique)) scopesByName.set(name, new Set(scopes));
   }
@@ -86,6 +96,27 @@ export async function createTechniqueFilter(
       return directiveScopes === undefined || scopes.some((scope) => directiveScopes.has(scope));
     });
   };
+}
+
+/** Maps the scope of each stored task that has one of the directives to the scopes of its current targets. */
+async function readTaskTargets(
+  view: EstateView,
+  fleets: RecordDiff['fleets'],
+  directives: readonly PillarRecord[],
+): Promise<Map<string, string[]>> {
+  const ids = new Set(directives.filter(({ tgtType }) => tgtType === 'task').map(({ tgtId }) => tgtId));
+  const targets = new Map<string, string[]>();
+  if (ids.size === 0) return targets;
+  for await (const page of view.pages('tasks')) {
+    for (const task of page.filter(({ id }) => ids.has(id))) {
+      const scopes = [
+        ...task.minions.map(({ master, id }) => minionEnv(id, master)),
+        ...fleets.flatMap(({ tree }) => task.collections.map((id) => collectionEnv(id, tree.get(id)?.owner))),
+      ];
+      targets.set(taskEnv(task.id), isLiveTask(task, Date.now()) ? scopes : []);
+    }
+  }
+  return targets;
 }
 
 /** @param names those of the techniques' pillars */
