@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import path from 'node:path';
 import { findNatsServer, getToolsCacheDir, installOnce } from '@colonnade/embedded/servers';
 import { installFromConda } from '@colonnade/test-support/conda';
-import { prepareControlPlane } from '@colonnade/test-support/kubeadm/images';
+import { LAYERS_SCRIPT, prepareControlPlane } from '@colonnade/test-support/kubeadm/images';
 import { writeOciLayout } from '@colonnade/test-support/kubeadm/oci';
 import type { NodePrograms } from '@colonnade/test-support/kubeadm/programs';
 import { tempDir } from '@colonnade/test-support/temp';
@@ -52,7 +52,8 @@ export async function buildStandInImages(programs: NodePrograms): Promise<string
     REDIS: await installFromConda('redis'),
     MONGODB: await installFromConda('mongodb7'),
   };
-  const key = hash('sha256', JSON.stringify([BUILD_LAYERS_SCRIPT, IMAGES, sources, programs])).slice(0, 16);
+  const recipe = [BUILD_LAYERS_SCRIPT, LAYERS_SCRIPT, IMAGES, sources, programs];
+  const key = hash('sha256', JSON.stringify(recipe)).slice(0, 16);
   const dir = path.join(getToolsCacheDir(process.env), `cluster-images-${key}`);
   await installOnce(dir, async (partialDir) => {
     console.error("colonnade: building the cluster's images ...");

@@ -28,12 +28,21 @@ for flag; do
 done
 exec -a kube-apiserver /usr/libexec/kube-apiserver "$@"`;
 
-/** Node.js's libraries include the loader, which conda-forge's builds need although ldd calls them static. */
-const LAYERS_SCRIPT = `mkdir -p base/usr/bin base/usr/sbin base/usr/lib base/usr/lib64
+/**
+ * Node.js's libraries include the loader, which conda-forge's builds need although ldd calls them static. The image has
+ * no `ld.so.conf`, so libraries from other folders go where the loader looks by default.
+ */
+export const LAYERS_SCRIPT = `mkdir -p base/usr/bin base/usr/sbin base/usr/lib base/usr/lib64
 for dir in bin sbin lib lib64; do ln -s usr/$dir base/$dir; done
 cp "$DEBIAN/bin/busybox" base/usr/bin
 for name in $(base/usr/bin/busybox --list); do [ $name = busybox ] || ln -s busybox base/usr/bin/$name; done
-for library in $(ldd "$NODE" | grep -o '/[^ ]*'); do install -D "$library" "base$library"; done
+libraries=$(ldd "$NODE" | grep -o '/[^ ]*')
+for library in $libraries; do
+  case $library in
+    /lib*) install -D "$library" "base$library" ;;
+    *) install "$library" base/usr/lib ;;
+  esac
+done
 
 mkdir -p servers/usr/local/bin servers/usr/libexec
 for name in etcd kube-controller-manager kube-scheduler; do cp "$SERVERS/$name" servers/usr/local/bin; done
@@ -43,7 +52,9 @@ chmod +x servers/usr/local/bin/kube-apiserver`;
 
 /** Writes the layers of the control plane's image into `cwd`. The lowest one, `base`, has BusyBox and the C library. */
 export async function prepareControlPlane(cwd: string, { debian, servers }: NodePrograms): Promise<OciImage> {
-  const env = { ...process.env, DEBIAN: debian, SERVERS: servers, NODE: process.execPath, API_SERVER };
+  // In the test runner's own process, `execPath` is a shell script.
+  const node = process.env.COLONNADE_TEST_NODE ?? process.execPath;
+  const env = { ...process.env, DEBIAN: debian, SERVERS: servers, NODE: node, API_SERVER };
   await runCommand('sh', ['-ec', LAYERS_SCRIPT], { cwd, env });
   return {
     names: COMPONENTS.map((name) => `${IMAGE_REPOSITORY}/${name}:${KUBERNETES_VERSION}`),
